@@ -525,6 +525,17 @@ groups:
           description: The agent has been disconnected for 5 minutes. It is not receiving new images, rollbacks or deletions.
           runbook_url: docs/runbooks/AgentDisconnected.md
 
+      # Reported by the nodes, because a clone may not be scraped.
+      - alert: AgentIdConflict
+        expr: increase(assetmanager_agent_conflicts_total[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Two hosts with one HOST_ID report to {{ $labels.instance }}
+          description: The cluster has refused one of their agents for 10 minutes. Its host is not listed, and gets no prefetches.
+          runbook_url: docs/runbooks/AgentIdConflict.md
+
       # A single failure stays in the window for only 30 minutes.
       - alert: AgentBucketUnreachable
         expr: sum without (direction) (increase(assetmanager_agent_bucket_fallbacks_total[30m])) > 0

@@ -93,6 +93,26 @@ tests:
               description: The agent has been disconnected for 5 minutes. It is not receiving new images, rollbacks or deletions.
               runbook_url: docs/runbooks/AgentDisconnected.md
 
+  - name: AgentIdConflict  # n2 has refused a single report
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_agent_conflicts_total{cluster="a", instance="n1"}'
+        values: '0+12x20'
+      - series: 'assetmanager_agent_conflicts_total{cluster="a", instance="n2"}'
+        values: '0 1x20'
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: AgentIdConflict
+        exp_alerts: []
+      - eval_time: 13m
+        alertname: AgentIdConflict
+        exp_alerts:
+          - exp_labels: {cluster: a, instance: n1, severity: warning}
+            exp_annotations:
+              summary: Two hosts with one HOST_ID report to n1
+              description: The cluster has refused one of their agents for 10 minutes. Its host is not listed, and gets no prefetches.
+              runbook_url: docs/runbooks/AgentIdConflict.md
+
   - name: AgentOfflineTimeLow  # h2 and h3 have OFFLINE_STARTS=0, and h3 is connected
     interval: 1m
     input_series:

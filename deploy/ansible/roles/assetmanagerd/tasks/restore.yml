@@ -39,9 +39,9 @@
     set -eu
     cd {{ assetmanagerd_data_dir | quote }}
     aside={{ assetmanagerd_data_dir | quote }}.lost-$(date --utc +%Y%m%dT%H%M%SZ)
-    [ -n "$(ls -A)" ] || exit 0
+    [ -n "$(ls -A --ignore=prepared)" ] || exit 0
     mkdir -m 0700 "$aside"
-    find . -mindepth 1 -maxdepth 1 -exec mv -t "$aside" {} +
+    find . -mindepth 1 -maxdepth 1 ! -name prepared -exec mv -t "$aside" {} +
     echo "$aside"
   register: assetmanagerd__aside
   changed_when: assetmanagerd__aside.stdout | length > 0

@@ -4,7 +4,7 @@
     path: "{{ assetmanagerd_agent__env_file }}"
   register: assetmanagerd_agent__set_up
 
-- name: Drain and revoke the host
+- name: Drain, revoke and retire the host
   when: assetmanagerd_agent__set_up.stat.exists
   vars:
     as_operator: "{{ assetmanagerd__cli | combine({'ASSETMANAGERD_ENDPOINTS': assetmanagerd_agent__nodes.values() | join(',')}) }}"
@@ -59,6 +59,13 @@
       delegate_to: "{{ assetmanagerd_agent__node }}"
       changed_when: true
       when: assetmanagerd__tls != 'disabled'
+
+    # The agent counts as connected for 30 s after its stop.
+    - name: Let the cluster forget the host's directories
+      ansible.builtin.command: assetmanagerd host retire {{ id | quote }} --force
+      environment: "{{ as_operator }}"
+      delegate_to: "{{ assetmanagerd_agent__node }}"
+      changed_when: true
 
 - name: Remove the agent's keys, state and cache
   ansible.builtin.shell: |

@@ -1,7 +1,10 @@
 package dev.assetmanagerd.agent;
 
 import com.google.common.base.Ascii;
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.catalog.CatalogUpdater;
+import dev.assetmanagerd.agent.v1.PreparedAssets;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.host.prepare.PreparedDirectories;
@@ -29,6 +32,8 @@ final class AgentReportBuilder {
   private final CatalogUpdater follower;
   private final HostRevocationsAndErasures orders;
   private final PreparedDirectories prepared;
+  private Set<String> reportedAssets = Set.of();
+  private Set<String> recentlyEnded = new HashSet<>();
   private int policyVersion;
   private Map<String, String> saveQuestions = Map.of();
   private List<String> loggedWarnings = List.of();
@@ -65,10 +70,24 @@ final class AgentReportBuilder {
         .setPendingSnapshots(vms.acceptedSaves.countPending())
         .addAllWarnings(warnings());
     orders.addTo(report);
-    prepared.assetIds().ifPresent(ids -> report.getPreparedBuilder().addAllAssetIds(ids));
+    prepared.inventory().map(this::prepared).ifPresent(report::setPrepared);
     report.putAllClaims(vms.service.claims());
     saveQuestions.forEach((id, vm) -> report.putAcceptedSaves(id, vms.service.acceptedSave(vm)));
     return report;
+  }
+
+  /** Of the many assets that have ended, it names only those that the cluster may still keep. */
+  private PreparedAssets prepared(PreparedDirectories.Inventory list) {
+    recentlyEnded.addAll(Sets.difference(reportedAssets, Set.copyOf(list.assetIds())));
+    reportedAssets = Set.copyOf(list.assetIds());
+    recentlyEnded.retainAll(list.ended());
+    return PreparedAssets.newBuilder()
+        .setListId(list.listId())
+        .addAllAssetIds(list.assetIds())
+        .setEnded(
+            PreparedAssets.Ended.newBuilder()
+                .addAllAssetIds(Iterables.limit(recentlyEnded, PreparedDirectories.ASSETS_MAX)))
+        .build();
   }
 
   void take(ReportResponse response) throws IOException {
@@ -84,6 +103,7 @@ final class AgentReportBuilder {
       policyVersion = response.getPolicyVersion();
       follower.describeAll();
     }
+    recentlyEnded = new HashSet<>(response.getUnreportedAssetIdsList());
     saveQuestions = response.getSaveQuestionsMap();
     vms.service.confirmClaims(response.getDoubtedVmsList());
     orders.take(response);

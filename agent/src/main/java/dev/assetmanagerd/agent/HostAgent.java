@@ -139,6 +139,8 @@ public final class HostAgent {
     var prepared =
         new PreparedDirectories(
             settings.directory().resolve(PreparedDirectories.FILE_NAME),
+            Optional.empty(),
+            settings.prepareRoots(),
             with.closed(with.scheduler().thread("prepared-directories")));
     vms.preparation.recordIn(prepared);
     AgentReportBuilder status =
@@ -151,7 +153,8 @@ public final class HostAgent {
                 vms.images,
                 new CachedSaveReports(assets.catalog, vms.images.prefetcher(), assets.cache),
                 status::report,
-                status::take));
+                status::take,
+                prepared::renameList));
     prepared.onChange(reporter::wakeIfIdle);
     wakeOnChanges();
     registerMetrics(with.meters(), settings);

@@ -66,7 +66,7 @@ public final class KeeperDescription {
       case Keeper.InDirectory(var host) ->
           reason(
               Kind.KIND_IN_DIRECTORY,
-              "host %s has a directory that was prepared from it (its report expires in %s unless it is repeated); there, \"assetmanagerd directories --asset %s\" shows whether a process uses it"
+              "host %s has a directory that was prepared from it (its report expires in %s unless it is repeated); there, \"assetmanagerd directories --asset %s\" shows whether a process uses it. If the host is gone, run \"assetmanagerd host retire %1$s\""
                   .formatted(
                       host.id(), DurationFormatter.text(host.leftMillis() / 1000), asset.getId()));
       case Keeper.DefaultKernel _ ->

@@ -13,6 +13,7 @@ import dev.assetmanagerd.agent.v1.FindPeersResponse;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
+import dev.assetmanagerd.agent.v1.PreparedAssets;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.agent.v1.ResolveAssetsRequest;
@@ -49,6 +50,8 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import dev.assetmanagerd.transfer.PackTransferPresigner;
 import dev.assetmanagerd.transfer.v1.SignedRequest;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
@@ -77,6 +80,7 @@ public final class AgentService {
   private final RegistryAccess registry;
   private final AssetResolver assets;
   private final ReportingAgents directory;
+  private final DirectoryRecorder recorder;
   private final RaftNode raft;
   private final SignatureCheck signatures;
   private final SuspectBlobVerifier suspects;
@@ -91,6 +95,7 @@ public final class AgentService {
       NodeContext node,
       AssetResolver assets,
       ReportingAgents directory,
+      DirectoryRecorder recorder,
       RaftNode raft,
       SignatureCheck signatures,
       SuspectBlobVerifier suspects,
@@ -105,6 +110,7 @@ public final class AgentService {
     this.registry = node.registry();
     this.assets = assets;
     this.directory = directory;
+    this.recorder = recorder;
     this.raft = raft;
     this.answering = node.threads(Threads.pool("agent-answer-%d", 2));
     // A store that hangs on metadata must not take the threads of all calls.
@@ -138,37 +144,66 @@ public final class AgentService {
     boolean mayOwnVms =
         !Collections.disjoint(Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR));
     ReportRequest report = mayOwnVms ? request : request.toBuilder().clearClaims().build();
-    if (report.getPrepared().getAssetIdsCount() > PreparedDirectories.ASSETS_MAX) {
-      throw ApiErrors.invalid(
-          "prepared.asset_ids",
-          "has %d entries; at most %d are allowed"
-              .formatted(report.getPrepared().getAssetIdsCount(), PreparedDirectories.ASSETS_MAX));
-    }
-    ReportResponse news = standing.of(report);
+    CompletableFuture<Map<String, String>> orders;
     Agent agent =
         checked(scope, report.getAgent()).toBuilder()
             .setErasedThrough(standing.erasedThrough(report))
             .build();
-    return directory
-        .report(
-            agent,
-            news.hasRevocations() || news.getErasuresCount() > 0
-                ? report.toBuilder().setWaitMillis(0).build()
-                : report)
-        .thenApplyAsync(
-            orders ->
-                response(orders, host, agent.getId()).toBuilder()
-                    .mergeFrom(standing.of(report))
-                    .addAllDoubtedVms(standing.doubtedVms(report))
-                    .build(),
-            answering);
+    PreparedAssets prepared = checked(report.getPrepared());
+    try {
+      orders = accept(agent, report);
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() == Status.Code.ALREADY_EXISTS) {
+        // A clone may have a copy of the other agent's list.
+        prepared =
+            prepared.toBuilder()
+                .setListId(agent.getInstance())
+                .setEnded(PreparedAssets.Ended.getDefaultInstance())
+                .build();
+      }
+      throw e;
+    } finally {
+      if (report.hasPrepared()) { // an agent that is refused still starts VMs
+        recorder.add(agent, prepared);
+      }
+    }
+    return orders.thenApplyAsync(
+        ordered ->
+            response(ordered, host, agent.getId()).toBuilder()
+                .mergeFrom(standing.of(report))
+                .addAllDoubtedVms(standing.doubtedVms(report))
+                .addAllUnreportedAssetIds(recorder.unreported(agent, report.getPrepared()))
+                .build(),
+        answering);
+  }
+
+  private CompletableFuture<Map<String, String>> accept(Agent agent, ReportRequest report) {
+    if (raft.membership().current().find(agent.getId()).isPresent()) {
+      throw ApiErrors.invalid(
+          "agent.id", agent.getId(), "is the id of a node; set HOST_ID to another name");
+    }
+    ReportResponse news = standing.of(report);
+    return directory.report(
+        agent,
+        news.hasRevocations() || news.getErasuresCount() > 0
+            ? report.toBuilder().setWaitMillis(0).build()
+            : report);
+  }
+
+  private static PreparedAssets checked(PreparedAssets prepared) {
+    FieldChecks.optionalId("prepared.list_id", prepared.getListId());
+    int count = Math.max(prepared.getAssetIdsCount(), prepared.getEnded().getAssetIdsCount());
+    if (count > PreparedDirectories.ASSETS_MAX) {
+      throw ApiErrors.invalid(
+          "prepared.asset_ids",
+          "has %d entries; at most %d are allowed"
+              .formatted(count, PreparedDirectories.ASSETS_MAX));
+    }
+    return prepared;
   }
 
   private Agent checked(CallScope scope, Agent agent) {
-    String id = FieldChecks.id("agent.id", agent.getId());
-    if (raft.membership().current().find(id).isPresent()) {
-      throw ApiErrors.invalid("agent.id", id, "is the id of a node; set HOST_ID to another name");
-    }
+    FieldChecks.id("agent.id", agent.getId());
     FieldChecks.labels("agent.labels", agent.getLabelsMap());
     FieldChecks.text("agent.version", agent.getVersion(), FieldChecks.MAX_NAME_CHARS);
     agent

@@ -76,6 +76,11 @@ public record PrefetchFeature(
             "assetmanager_agents_connected",
             "Agents that report to this node",
             agents::countConnected);
+    node.meters()
+        .counter(
+            "assetmanager_agent_conflicts_total",
+            "Reports that were refused, because another agent has their HOST_ID",
+            agents::countConflicts);
     FleetPrefetcher fleet = new FleetPrefetcher(prefetcher, agents, links, disk);
     node.closeAtStop(sightings::saveIfChanged);
     JobThread thread = node.jobThread("agent-sightings");
@@ -90,6 +95,7 @@ public record PrefetchFeature(
     var service =
         new PrefetchService(node.registry(), fleet, prefetcher, agents, access, clients, disk);
     service.bindTo(node.rpcs(), node.plainRpcs());
+    new HostRetirement(node.registry(), all).bindTo(node.rpcs(), clients);
     return new PrefetchFeature(prefetcher, fleet, agents);
   }
 

@@ -2,7 +2,7 @@ package dev.assetmanagerd.fleet;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
-import dev.assetmanagerd.agent.v1.PreparedAssets;
+import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -11,10 +11,10 @@ import dev.assetmanagerd.node.v1.ListAgentsResponse;
 import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.Host;
-import dev.assetmanagerd.registry.table.DirectoryRows;
 import dev.assetmanagerd.settings.HostSelector;
 import dev.assetmanagerd.vm.v1.AcceptedSave;
 import dev.assetmanagerd.vm.v1.HostState;
+import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -29,7 +29,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The agents that report to this node. Reports stay in memory: a log entry for each would make
@@ -38,6 +39,7 @@ import org.jspecify.annotations.Nullable;
 public final class ReportingAgents implements AutoCloseable {
   public static final Duration WAIT_MAX = Duration.ofSeconds(10);
   static final Duration CONNECTED = WAIT_MAX.multipliedBy(3);
+  private static final Logger log = LoggerFactory.getLogger(ReportingAgents.class);
   private static final Duration REMEMBERED = Duration.ofDays(1);
   private static final Duration SWARM_IDLE = Duration.ofMinutes(10);
   private static final int AGENTS_MAX = 10_000;
@@ -62,9 +64,6 @@ public final class ReportingAgents implements AutoCloseable {
     Map<String, HostState> claims = Map.of();
     SavesOnHost snapshots = SavesOnHost.UNKNOWN;
     long reportedNanos;
-
-    /** From the last report, until {@link #takePrepared} gets it. */
-    @Nullable PreparedAssets prepared;
 
     long heapBytes;
 
@@ -95,6 +94,8 @@ public final class ReportingAgents implements AutoCloseable {
   final RecentlySeenAgents sightings;
   private long freeBytes;
   private boolean closed;
+  private long conflicts;
+  private final RateLimiter warnings = RateLimiter.create(1.0 / 60);
 
   /**
    * @param heapBytes for the last reports of all agents
@@ -120,17 +121,13 @@ public final class ReportingAgents implements AutoCloseable {
               .formatted(agent.getSerializedSize(), AGENT_BYTES_MAX));
     }
     if (sightings.hasOlderTwin(agent)) {
-      throw ApiErrors.alreadyExists(
-          "agent.id: %s is the id of another agent that is running; if this host is a clone, set HOST_ID"
-              .formatted(ApiErrors.quoted(agent.getId())));
+      throw conflict(agent, " that is running; if this host is a clone, set HOST_ID");
     }
     Known known = agents.containsKey(agent.getId()) ? agents.get(agent.getId()) : newcomer();
     if (!known.agent.getIdentity().isEmpty()
         && isConnected(known)
         && !known.agent.getIdentity().equals(agent.getIdentity())) {
-      throw ApiErrors.alreadyExists(
-          "agent.id: %s is the id of another agent, %s; set HOST_ID to a unique id"
-              .formatted(ApiErrors.quoted(agent.getId()), known.agent.getIdentity()));
+      throw conflict(agent, ", " + known.agent.getIdentity() + "; set HOST_ID to a unique id");
     }
     SavesOnHost snapshots =
         report.hasSnapshots() ? known.snapshots.after(report.getSnapshots()) : SavesOnHost.UNKNOWN;
@@ -140,7 +137,6 @@ public final class ReportingAgents implements AutoCloseable {
     sightings.add(known.agent);
     known.holdings = report.getHoldingsMap();
     known.claims = report.getClaimsMap();
-    known.prepared = report.hasPrepared() ? report.getPrepared() : null;
     known.answers.putAll(report.getAcceptedSavesMap());
     known.snapshots = snapshots;
     known.reportedNanos = nanoClock.getAsLong();
@@ -155,18 +151,19 @@ public final class ReportingAgents implements AutoCloseable {
         .thenApply(any -> ordersOf(known));
   }
 
-  /** The prepared assets that were reported since the last call, by {@link DirectoryRows#key}. */
-  public synchronized Map<String, List<String>> takePrepared() {
-    Map<String, List<String>> reported = new HashMap<>();
-    for (Known known : agents.values()) {
-      if (known.prepared != null) {
-        reported.put(
-            DirectoryRows.key(known.agent.getIdentity(), known.agent.getId()),
-            known.prepared.getAssetIdsList());
-        known.prepared = null;
-      }
+  private StatusRuntimeException conflict(Agent agent, String other) {
+    conflicts++;
+    if (warnings.tryAcquire()) {
+      log.warn("two hosts report with the id {}; give each its own HOST_ID", agent.getId());
     }
-    return reported;
+    return ApiErrors.alreadyExists(
+        "agent.id: %s is the id of another agent%s"
+            .formatted(ApiErrors.quoted(agent.getId()), other));
+  }
+
+  /** How many reports were refused, because another agent has their id. */
+  synchronized long countConflicts() {
+    return conflicts;
   }
 
   synchronized boolean lacksSnapshots(String hostId) {

@@ -2,6 +2,7 @@ package dev.assetmanagerd.garbage;
 
 import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -10,12 +11,15 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.prefetch.v1.RetireHostRequest;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +27,8 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What counts as use: prepared directories do, and a look does not. */
 class UseOfAssetsTest {
@@ -71,16 +77,49 @@ class UseOfAssetsTest {
   }
 
   @Test
-  void directoryWinsOverARuleUntilItsHostHasBeenSilentForTheConfiguredAge() {
+  void directoryWinsOverARuleUntilItsHostHasBeenSilentForNinetyDays() {
     cluster.images(Map.of(), "image");
     cluster.set("name: 'short' max_age_seconds: 60");
     prepare("image", "vm");
     report();
 
-    cluster.passDays(7);
+    cluster.passDays(90);
     assertThat(cluster.collect()).isEmpty();
+    assertThat(cluster.explain("image").toString()).contains("host retire n1");
     cluster.passDays(1);
     assertThat(cluster.collect()).containsExactly("image");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"missing", "outdated"})
+  void whatAListDoesNotKnowStaysUntilItsHostIsRetired(String damage) throws IOException {
+    Path list = directory.resolve("node-data/prepared");
+    cluster.images(Map.of(), "known", "unknown");
+    prepare("known", "first");
+    report();
+    byte[] outdated = Files.readAllBytes(list);
+    prepare("unknown", "second");
+    report();
+
+    cluster.close();
+    Files.delete(list);
+    if (damage.equals("outdated")) {
+      Files.write(list, outdated);
+    }
+    cluster = new CollectedCluster(directory);
+    DurableFiles.deleteRecursively(prepare("known", "third"));
+    report();
+    cluster.passDays(30);
+    assertThat(cluster.collect()).isEmpty();
+
+    var hosts = PrefetchServiceGrpc.newBlockingStub(cluster.service.channel());
+    var retire = RetireHostRequest.newBuilder().setHostId("n1");
+    assertThatThrownBy(() -> hosts.retireHost(retire.build())).hasMessageContaining("--force");
+    assertThat(hosts.retireHost(retire.setForce(true).build()).getAssetCount()).isEqualTo(2);
+    assertThat(cluster.collect()).isEmpty();
+    report();
+    cluster.passDays(8);
+    assertThat(cluster.collect()).contains("unknown").hasSize(damage.equals("outdated") ? 1 : 2);
   }
 
   @Test

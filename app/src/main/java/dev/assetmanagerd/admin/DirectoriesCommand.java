@@ -12,6 +12,7 @@ import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.cli.base.SafeWriter;
 import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.config.AgentOptions;
+import dev.assetmanagerd.config.ClusterOptions;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.EnvironmentFile;
 import dev.assetmanagerd.config.OptionValues;
@@ -33,6 +34,8 @@ import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -93,8 +96,8 @@ final class DirectoriesCommand implements Callable<Integer> {
       rows =
           rows(
               List.of(
-                  journal(AGENT_SETTINGS, AgentOptions.AGENT_DIR),
-                  journal(NODE_SETTINGS, StorageOptions.CACHE_DIR)));
+                  journal(AGENT_SETTINGS, values -> values.get(AgentOptions.AGENT_DIR)),
+                  journal(NODE_SETTINGS, ClusterOptions::dataDirectory)));
     } catch (ConfigurationException e) {
       e.problems().forEach(problem -> err.println("assetmanagerd: " + problem));
       return ExitCodes.USAGE;
@@ -115,7 +118,7 @@ final class DirectoriesCommand implements Callable<Integer> {
     return ExitCodes.OK;
   }
 
-  private Path journal(Path installed, dev.assetmanagerd.config.Option<Path> directory)
+  private Path journal(Path installed, Function<OptionValues, Path> directory)
       throws ConfigurationException {
     Map<String, String> settings =
         variables.isEmpty() && !Files.notExists(installed)
@@ -124,10 +127,17 @@ final class DirectoriesCommand implements Callable<Integer> {
     // The other options may be incomplete, or for the other kind of service.
     OptionValues values =
         OptionValues.read(
-            Maps.filterKeys(settings, directory.variables()::contains),
-            List.of(AgentOptions.ALL, StorageOptions.ALL));
+            Maps.filterKeys(
+                settings,
+                name ->
+                    Stream.of(
+                            AgentOptions.AGENT_DIR,
+                            ClusterOptions.DATA_DIR,
+                            StorageOptions.DATABASE_PATH)
+                        .anyMatch(option -> option.variables().contains(name))),
+            List.of(AgentOptions.ALL, ClusterOptions.ALL, StorageOptions.ALL));
     values.requireValid();
-    return values.get(directory).resolve(PreparedDirectories.FILE_NAME);
+    return directory.apply(values).resolve(PreparedDirectories.FILE_NAME);
   }
 
   private List<Row> rows(List<Path> journals) throws IOException {

@@ -36,7 +36,7 @@ class DirectoriesCommandTest {
             host.resolve("agent.env"),
             List.of(
                 "UNKEY_ASSETMANAGERD_AGENT_DIR=" + host,
-                "UNKEY_ASSETMANAGERD_CACHE_DIR=" + host.resolve("cache")));
+                "UNKEY_ASSETMANAGERD_DATA_DIR=" + host.resolve("node")));
   }
 
   @Test

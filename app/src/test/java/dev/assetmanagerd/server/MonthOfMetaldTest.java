@@ -3,12 +3,14 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.common.collect.Iterables;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.host.prepare.PreparedDirectories;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
@@ -16,10 +18,13 @@ import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import java.io.IOException;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
@@ -33,6 +38,9 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Plays a month of metald's and builderd's calls on three nodes with the default options of garbage
  * collection. metald leases each image once, for a day, and prepares it again for each start.
+ *
+ * <p>Meanwhile hosts are cloned, renamed and lost, caches are emptied, and a list of directories is
+ * damaged. The host a2 only restarts, so it must end its directories without an operator.
  */
 @Tag("slow")
 @Timeout(900)
@@ -57,15 +65,18 @@ final class MonthOfMetaldTest {
     System.out.println("seed " + SEED);
     nodes = servers.cluster(directory, "n1", "n2", "n3");
     startNodes();
-    String all = nodes.stream().map(TestNode::address).collect(Collectors.joining(","));
     for (String id : List.of("a1", "a2", "lost")) {
-      hosts.add(servers.agent(directory, id, nodes.getFirst()).set("AGENT_NODES", all).start());
+      hosts.add(agent(id).start());
     }
     kernel = builderdStarts();
     int lostDay = 3 + random.nextInt(5);
     int outageDay = 9 + random.nextInt(6);
     int handoverDay = 16 + random.nextInt(8);
 
+    int cloneDay = 16 + random.nextInt(4);
+    int damageDay = 1 + random.nextInt(20);
+    TestAgent original = hosts.getFirst();
+    List<Vm> onLostHost = List.of();
     for (int day = 0; day < 30; day++) {
       if (day == 2 || day == 5 || day == 20) {
         kernel = upload(ServiceFixture.kernel("linux").setId("linux-" + day));
@@ -75,7 +86,19 @@ final class MonthOfMetaldTest {
       if (day == lostDay) {
         TestAgent lost = hosts.removeLast();
         lost.stop();
-        vms.removeIf(vm -> vm.host().equals(lost));
+        onLostHost = vms.stream().filter(vm -> vm.host().equals(lost)).toList();
+        vms.removeAll(onLostHost);
+      }
+      if (day == 2) {
+        rename(hosts.getLast(), "renamed");
+      }
+      if (day == damageDay) {
+        damageList(original);
+      }
+      if (day == cloneDay) {
+        addClone(original);
+      } else if (day == cloneDay + 2) {
+        rename(hosts.getLast(), "clone");
       }
       if (day == outageDay) {
         outage();
@@ -84,7 +107,10 @@ final class MonthOfMetaldTest {
         changeLeader();
       }
       if (random.nextInt(8) == 0) {
-        hosts.get(random.nextInt(hosts.size())).start();
+        TestAgent host = hosts.get(random.nextInt(hosts.size()));
+        host.stop();
+        emptyCache(host);
+        host.start();
       }
       endVms(day);
       deploy(day);
@@ -92,13 +118,19 @@ final class MonthOfMetaldTest {
     }
 
     assertThat(vms).as("VMs from the first day").anyMatch(vm -> vm.image().endsWith("-0"));
-    assertThat(ids()).as("the image of the lost host").doesNotContain("lost-0");
+    for (Vm vm : onLostHost) {
+      assertThat(explain(vm.image())).contains("host retire");
+    }
     for (Vm vm : vms) {
       start(vm);
     }
     endVms(Integer.MAX_VALUE);
     soon(() -> {
       report();
+      for (String gone : List.of("lost", "renamed")) {
+        nodes.getFirst().run("host", "retire", gone);
+      }
+      nodes.getFirst().run("host", "retire", original.id, "--force");
       for (String id : ids()) {
         assertThat(explain(id)).doesNotContain("KIND_IN_DIRECTORY");
       }
@@ -112,6 +144,57 @@ final class MonthOfMetaldTest {
     });
   }
 
+  private TestAgent agent(String id) {
+    String all = nodes.stream().map(TestNode::address).collect(Collectors.joining(","));
+    return servers.agent(directory, id, nodes.getFirst()).set("AGENT_NODES", all);
+  }
+
+  private static Path listOf(TestAgent host) {
+    return host.directory.resolve(PreparedDirectories.FILE_NAME);
+  }
+
+  private static String nameOf(TestAgent host) {
+    return Objects.requireNonNull(host.environment().get("UNKEY_ASSETMANAGERD_HOST_ID"));
+  }
+
+  private static void rename(TestAgent host, String name) throws Exception {
+    host.set("HOST_ID", name).start();
+  }
+
+  /** The clone has the name and the list of its original. */
+  private void addClone(TestAgent original) throws Exception {
+    TestAgent clone = agent("clone").set("HOST_ID", original.id);
+    Files.createDirectories(clone.directory);
+    Files.copy(listOf(original), listOf(clone));
+    hosts.add(clone.start());
+    soon(() -> {
+      double conflicts = 0;
+      for (TestNode node : nodes) {
+        conflicts += node.metric("assetmanager_agent_conflicts_total");
+      }
+      assertThat(conflicts).isPositive();
+    });
+  }
+
+  private void damageList(TestAgent host) throws Exception {
+    host.stop();
+    byte[] list = Files.readAllBytes(listOf(host));
+    int at = random.nextInt(list.length);
+    switch (random.nextInt(3)) {
+      case 0 -> Files.delete(listOf(host));
+      case 1 -> Files.write(listOf(host), Arrays.copyOf(list, at));
+      default -> {
+        Arrays.fill(list, at, list.length, (byte) 0);
+        Files.write(listOf(host), list);
+      }
+    }
+    host.start();
+  }
+
+  private static void emptyCache(TestServer<?> server) throws IOException {
+    DurableFiles.deleteRecursively(server.directory.resolve("cache"));
+  }
+
   private void startNodes() throws Exception {
     TestNode.launch(nodes);
     nodes.forEach(TestNode::awaitHighestLevel);
@@ -121,6 +204,9 @@ final class MonthOfMetaldTest {
   private void outage() throws Exception {
     hosts.forEach(TestAgent::stop);
     nodes.forEach(TestNode::stop);
+    for (TestServer<?> server : Iterables.concat(hosts, nodes)) {
+      emptyCache(server);
+    }
     servers.advance(Duration.ofDays(10));
     startNodes();
     collect();
@@ -155,7 +241,7 @@ final class MonthOfMetaldTest {
     collect();
   }
 
-  /** Each host starts a VM of a new image. Those of the first day run for the whole month. */
+  /** Each host starts a VM of a new image. Its first runs until the end. */
   private void deploy(int day) {
     List<Vm> started = new ArrayList<>();
     for (TestAgent host : hosts) {
@@ -164,7 +250,8 @@ final class MonthOfMetaldTest {
       soon(() -> assertThat(first(host, "KERNEL", "{}")).as("metald's kernel").isEqualTo(kernel));
       soon(() ->
           assertThat(first(host, "ROOTFS", "{'docker_image': '" + name + "'}")).isEqualTo(name));
-      int endDay = day == 0 ? 99 : day + 1 + random.nextInt(random.nextBoolean() ? 2 : 12);
+      boolean isFirst = vms.stream().noneMatch(vm -> vm.host().equals(host));
+      int endDay = isFirst ? 99 : day + 1 + random.nextInt(random.nextBoolean() ? 2 : 12);
       Vm vm = new Vm(host, host.directory.resolve("jails/" + name), kernel, name, endDay);
       start(vm);
       for (String id : List.of(kernel, name)) {
@@ -180,7 +267,7 @@ final class MonthOfMetaldTest {
     soon(() -> {
       report();
       for (Vm vm : started) {
-        assertThat(explain(vm.image())).contains("host " + vm.host().id + " has a directory");
+        assertThat(explain(vm.image())).contains("host " + nameOf(vm.host()) + " has a directory");
       }
     });
   }

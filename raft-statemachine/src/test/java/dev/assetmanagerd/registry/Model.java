@@ -149,6 +149,7 @@ final class Model {
       case RECORD_REFUSAL -> refuse(command.getRecordRefusal());
       case RECORD_DIGEST -> "digest recorded";
       case TOUCH_ASSETS -> assets.touch(command.getTouchAssets());
+      case RETIRE_HOST -> retention.retire(command.getRetireHost());
       case RECORD_DIRECTORIES -> retention.record(command.getRecordDirectories());
       case SET_RETENTION_RULE -> retention.set(command.getSetRetentionRule().getRule());
       case DELETE_RETENTION_RULE -> retention.delete(command.getDeleteRetentionRule().getName());

@@ -8,6 +8,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.RecordDirectories;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.RetireHost;
 import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.retention.v1.RetentionRule;
 import java.util.HashMap;
@@ -59,14 +60,19 @@ final class ModelRetention {
           model.assets.use(id);
         }
       }
-      for (String id : host.getRemovedAssetIdsList()) {
-        if (directories.remove(id, host.getHost()) != null) {
-          model.assets.use(id);
-        }
-      }
+      remove(host.getHost(), host.getRemovedAssetIdsList());
     }
     directories.values().removeIf(end -> end <= model.clock);
     return "directories recorded";
+  }
+
+  String retire(RetireHost command) {
+    remove(command.getHost(), command.getAssetIdsList());
+    return "directories recorded";
+  }
+
+  private void remove(String host, List<String> ids) {
+    ids.stream().filter(id -> directories.remove(id, host) != null).forEach(model.assets::use);
   }
 
   void forget(String id) {

@@ -399,6 +399,15 @@ final class RandomCommands {
 
   private Command.Builder recordDirectories() {
     Command.Builder command = Command.newBuilder();
+    if (random.nextInt(4) == 0) {
+      String host = "host-" + random.nextInt(2);
+      command
+          .getRetireHostBuilder()
+          .setHostId(host)
+          .setHost("agent " + host)
+          .addAllAssetIds(some(this::assetId));
+      return command;
+    }
     command
         .getRecordDirectoriesBuilder()
         .setTtlMillis(random.nextInt(20) * 10_000L)

@@ -73,6 +73,7 @@ final class SampleCommands {
         });
     add("", "set_retention_rule {rule {name: 'r' keep: 1}}");
     add("", "set_retention_rule {rule {name: 'r' keep: 1}}", "delete_retention_rule {name: 'r'}");
+    add("", "retire_host {host_id: 'host-last' host: 'host-last' asset_ids: 'image'}");
     add(
         "",
         "record_directories {ttl_millis: 1 hosts {host: 'host-last' added_asset_ids: 'kernel' removed_asset_ids: 'image'}}");

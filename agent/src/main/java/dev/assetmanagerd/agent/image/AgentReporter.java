@@ -19,6 +19,7 @@ import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
 import dev.assetmanagerd.prefetch.v1.Host;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
@@ -31,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -70,6 +72,7 @@ public final class AgentReporter implements AutoCloseable {
   private final CachedSaveReports saves;
   private final Supplier<ReportRequest.Builder> status;
   private final Listener answers;
+  private final Consumer<String> onConflict;
   private final String instance = UUID.randomUUID().toString();
   private final Stopwatch uptime = Stopwatch.createUnstarted();
   private final CountDownLatch stopping = new CountDownLatch(1);
@@ -82,13 +85,18 @@ public final class AgentReporter implements AutoCloseable {
   private Deadline nextSpread = Deadlines.after(Duration.ZERO);
   private boolean answered;
 
+  /**
+   * @param onConflict gets the id of this process whenever another agent has this host's id
+   */
   public AgentReporter(
       NodeSelector nodes,
       OfflineCatalog catalog,
       HostImagePrefetcher images,
       CachedSaveReports saves,
       Supplier<ReportRequest.Builder> status,
-      Listener answers) {
+      Listener answers,
+      Consumer<String> onConflict) {
+    this.onConflict = onConflict;
     this.saves = saves;
     this.answers = answers;
     this.nodes = nodes;
@@ -151,6 +159,9 @@ public final class AgentReporter implements AutoCloseable {
         log.error("{}", why);
       }
       refusal = why;
+      if (error.getStatus().getCode() == Status.Code.ALREADY_EXISTS) {
+        onConflict.accept(instance);
+      }
     } else {
       log.debug("the report has failed: {}", failure.toString());
     }

@@ -29,6 +29,7 @@ import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.place.DirectoryUser;
 import dev.assetmanagerd.storage.place.FileOwnerAndMode;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacementItem;
@@ -178,6 +179,7 @@ abstract class SaveFixture {
             vm,
             List.of(manifest),
             FileOwnerAndMode.DEFAULT,
+            DirectoryUser.UNCHECKED,
             () -> true,
             made -> records.preparing(placed, made, set).run());
     now =

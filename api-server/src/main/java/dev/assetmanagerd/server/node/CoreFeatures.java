@@ -27,13 +27,14 @@ import dev.assetmanagerd.config.BuilderdOptions;
 import dev.assetmanagerd.config.GcOptions;
 import dev.assetmanagerd.config.LeaseOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.config.PullOptions;
 import dev.assetmanagerd.config.RolloutOptions;
 import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.fleet.DirectoryRecorder;
 import dev.assetmanagerd.fleet.PrefetchFeature;
 import dev.assetmanagerd.garbage.DeletionGate;
-import dev.assetmanagerd.garbage.DirectoryRecorder;
 import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.guard.RevocationService;
 import dev.assetmanagerd.host.prepare.PreparedDirectories;
@@ -51,6 +52,7 @@ import dev.assetmanagerd.vm.ErasureService;
 import dev.assetmanagerd.vm.HostClaimRecovery;
 import dev.assetmanagerd.vm.recovery.RecoveryFeature;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 
 /**
@@ -63,6 +65,7 @@ record CoreFeatures(
     DeletionGate gate,
     AccessTimeTracker access,
     PrefetchFeature prefetch,
+    DirectoryRecorder directories,
     AssetFeature assets,
     VmFeature vms) {
   private static final Duration ACCESS_FLUSH_INTERVAL = Duration.ofSeconds(5);
@@ -136,11 +139,13 @@ record CoreFeatures(
             node, config, store, files, recovery.records(), access, garbage, builds.waiter());
     var prepared =
         new PreparedDirectories(
-            config.get(StorageOptions.CACHE_DIR).resolve(PreparedDirectories.FILE_NAME),
+            config.dataDirectory().resolve(PreparedDirectories.FILE_NAME),
+            Optional.of(
+                config.get(StorageOptions.CACHE_DIR).resolve(PreparedDirectories.FILE_NAME)),
+            config.get(PrepareOptions.PREPARE_ROOTS),
             node.jobThread("prepared-directories"));
     assets.preparation().recordIn(prepared);
-    DirectoryRecorder.start(
-        node, config.get(GcOptions.GC_MAX_AGE), prepared, prefetch.agents()::takePrepared);
+    var directories = DirectoryRecorder.start(node, config.get(GcOptions.GC_MAX_AGE), prepared);
     var vms =
         VmFeature.start(node, config, store, files, recovery, transfers, garbage, prefetch.fleet());
 
@@ -193,6 +198,6 @@ record CoreFeatures(
         .bindTo(node.rpcs());
     new RevocationService(registry, recovery.records()).bindTo(node.rpcs());
     ChannelWarming.start(node, prefetch.fleet());
-    return new CoreFeatures(transfers, recovery, gate, access, prefetch, assets, vms);
+    return new CoreFeatures(transfers, recovery, gate, access, prefetch, directories, assets, vms);
   }
 }

@@ -149,6 +149,7 @@ record NodeFeatures(
             node,
             core.assets().source(),
             agents,
+            core.directories(),
             raft,
             signatures,
             suspects,

@@ -4,19 +4,24 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
+import dev.assetmanagerd.host.prepare.PreparedDirectories.Inventory;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Clock;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class PreparedDirectoriesTest {
@@ -33,7 +38,12 @@ class PreparedDirectoriesTest {
       thread.close();
     }
     thread = scheduler.thread("prepared");
-    var directories = new PreparedDirectories(root.resolve("list"), thread);
+    var directories =
+        new PreparedDirectories(
+            root.resolve("list"),
+            Optional.of(root.resolve("former")),
+            List.of(root.resolve("jails")),
+            thread);
     scheduler.awaitIdle();
     return directories;
   }
@@ -41,7 +51,12 @@ class PreparedDirectoriesTest {
   private Optional<List<String>> check(PreparedDirectories directories) {
     scheduler.runNow("missing-directories");
     scheduler.runNow("prepared-directories");
-    return directories.assetIds();
+    return directories.inventory().map(Inventory::assetIds);
+  }
+
+  private Inventory inventory(PreparedDirectories directories) {
+    var _ = check(directories);
+    return directories.inventory().orElseThrow();
   }
 
   @Test
@@ -53,7 +68,7 @@ class PreparedDirectoriesTest {
     Files.writeString(root.resolve("list"), "torn\troot", StandardOpenOption.APPEND);
     directories.add(vm, Map.of("rootfs.ext4", "new", "", "set"));
 
-    assertThat(start().assetIds()).contains(List.of("linux", "new", "set"));
+    assertThat(check(start())).contains(List.of("linux", "new", "set"));
   }
 
   @ParameterizedTest
@@ -90,7 +105,7 @@ class PreparedDirectoriesTest {
     directories.add(vm, Map.of("rootfs.ext4", "image"));
 
     assertThat(check(directories)).contains(List.of("image", "linux"));
-    assertThat(start().assetIds()).contains(List.of("image", "linux"));
+    assertThat(check(start())).contains(List.of("image", "linux"));
   }
 
   @Test
@@ -120,7 +135,7 @@ class PreparedDirectoriesTest {
     }
 
     assertThat(check(directories)).contains(List.of("image9"));
-    assertThat(root.resolve("list")).content().hasLineCount(1);
+    assertThat(root.resolve("list")).content().doesNotContain("disk8");
   }
 
   @Test
@@ -132,17 +147,92 @@ class PreparedDirectoriesTest {
     Files.delete(root.resolve("list"));
     assertThat(check(directories)).contains(List.of("image"));
 
-    assertThat(start().assetIds()).contains(List.of("image"));
+    assertThat(check(start())).contains(List.of("image"));
   }
 
   @Test
-  void listThatCannotBeReadIsUnknownAndNotEmpty() throws IOException {
+  void listThatCannotBeReadEndsNothingAndStillGetsNewDirectories() throws IOException {
     Path inTheWay = Files.createDirectory(root.resolve("list"));
     PreparedDirectories directories = start();
     directories.add(root, Map.of("rootfs.ext4", "image"));
-    assertThat(check(directories)).isEmpty();
+    assertThat(check(directories)).contains(List.of("image"));
+    assertThat(inventory(directories).ended()).isEmpty();
 
     Files.delete(inTheWay);
-    assertThat(check(directories)).contains(List.of("image"));
+    Inventory saved = inventory(directories);
+    assertThat(inventory(start())).isEqualTo(saved);
+  }
+
+  @Test
+  void listKeepsItsIdOnlyIfNoByteIsWrong() throws IOException {
+    Path file = root.resolve("list");
+    PreparedDirectories directories = start();
+    directories.add(root, Map.of("rootfs.ext4", "image"));
+    directories.add(root, Map.of("vmlinux", "linux"));
+    String id = inventory(directories).listId();
+    byte[] intact = Files.readAllBytes(file);
+    assertThat(inventory(start()).listId()).isEqualTo(id).isNotEmpty();
+
+    Path copy = root.resolve("copy");
+    for (int i = 0; i < intact.length; i++) {
+      byte[] damaged = intact.clone();
+      damaged[i] ^= 1;
+      assertThat(DirectoryJournal.read(Files.write(copy, damaged)).listId())
+          .as("byte %d", i)
+          .isEmpty();
+    }
+    Files.write(file, Arrays.copyOf(intact, intact.length - 5));
+    Inventory truncated = inventory(start());
+    assertThat(truncated.listId()).isNotIn(id, "");
+    assertThat(truncated.assetIds()).containsExactly("image", "linux");
+    Files.delete(file);
+    assertThat(inventory(start()).listId()).isNotIn(id, truncated.listId(), "");
+  }
+
+  @Test
+  void listOfTheLastReleaseIsMovedAndKeepsItsRowsInTheCluster() throws IOException {
+    Path former =
+        Files.writeString(
+            root.resolve("former"), "image\tdisk\t%1$s\n\nold\tdisk\t%1$s/gone\n".formatted(root));
+    Inventory expected = new Inventory("", List.of("image"), Set.of("old"));
+
+    assertThat(inventory(start())).isEqualTo(expected);
+    assertThat(former).doesNotExist();
+    assertThat(inventory(start())).isEqualTo(expected);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"jails", "jails/pool"})
+  void directoryIsUnknownWhileItsFileSystemIsNotMounted(String mountPoint) throws IOException {
+    Path vm = root.resolve("jails/pool/vm");
+    Path point = Files.createDirectories(root.resolve(mountPoint));
+    PreparedDirectories directories = start();
+    try (var _ = ScratchFileSystem.tmpfsAt(point, "size=1m")) {
+      directories.add(Files.createDirectories(vm), Map.of("rootfs.ext4", "image"));
+      assertThat(check(directories)).contains(List.of("image"));
+    }
+    assertThat(inventory(directories).ended()).isEmpty();
+    directories = start();
+    assertThat(inventory(directories).ended()).isEmpty();
+
+    try (var _ = ScratchFileSystem.tmpfsAt(point, "size=1m")) {
+      assertThat(inventory(directories).ended()).containsExactly("image");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"jails, 0", "jails/vm, 1"})
+  void removedMountPointEndsADirectoryOnlyBelowARoot(String mountPoint, int ended)
+      throws IOException {
+    Path point = Files.createDirectories(root.resolve(mountPoint));
+    PreparedDirectories directories = start();
+    try (var _ = ScratchFileSystem.tmpfsAt(point, "size=1m")) {
+      directories.add(
+          Files.createDirectories(root.resolve("jails/vm/root")), Map.of("disk", "image"));
+      assertThat(check(directories)).contains(List.of("image"));
+    }
+    Files.delete(point);
+
+    assertThat(inventory(directories).ended()).hasSize(ended);
   }
 }

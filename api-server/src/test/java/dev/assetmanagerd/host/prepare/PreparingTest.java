@@ -158,6 +158,43 @@ class PreparingTest {
   }
 
   @Test
+  void directoryBelongsToOneVmUntilItsFilesAreGoneOrReplaced() throws Exception {
+    service.upload(kernel("k1").setId("k1"), bytes(5000, 1));
+    service.upload(kernel("k2").setId("k2"), bytes(5000, 2));
+    service.upload(rootfs("r").setId("r"), bytes(7000, 3));
+    var _ = service.stub().prepareAssets(requestFor("vm-1", "k1").build());
+
+    for (var other :
+        List.of(
+            requestFor("vm-2", "k1"),
+            requestFor("vm-2", "k2"),
+            requestFor("vm-2", "r"),
+            requestFor("", "k2"))) {
+      assertThatThrownBy(() -> service.stub().prepareAssets(other.build()))
+          .hasMessageStartingWith("FAILED_PRECONDITION")
+          .hasMessageContaining("belongs to one VM");
+    }
+    assertThat(filesInTarget()).containsExactly("vmlinux");
+    assertThat(target.resolve("vmlinux")).hasBinaryContent(bytes(5000, 1));
+
+    var _ = service.stub().prepareAssets(requestFor("vm-1", "k2").build());
+    var _ = service.stub().prepareAssets(requestFor("vm-2", "k1").setReplace(true).build());
+    assertThatThrownBy(() -> service.stub().prepareAssets(requestFor("vm-1", "k2").build()))
+        .hasMessageContaining("belongs to one VM");
+
+    Files.move(target.resolve("vmlinux"), target.resolve("console.log"));
+    var _ = service.stub().prepareAssets(requestFor("vm-3", "k2").build());
+    assertThat(target.resolve("vmlinux")).hasBinaryContent(bytes(5000, 2));
+  }
+
+  private PrepareAssetsRequest.Builder requestFor(String vm, String id) {
+    return PrepareAssetsRequest.newBuilder()
+        .addAssetIds(id)
+        .setTargetPath(target.toString())
+        .setPreparedFor(vm);
+  }
+
+  @Test
   void emptyDiskIsNotHandedToAnotherVm() throws Exception {
     service.upload(kernel("k").setId("k"), bytes(5000, 1));
     var request =

@@ -11,6 +11,7 @@ import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.prefetch.v1.RetireHostRequest;
 import dev.assetmanagerd.revocation.v1.ListRevocationsRequest;
 import dev.assetmanagerd.revocation.v1.Revocation;
 import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
@@ -27,11 +28,12 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "host",
     mixinStandardHelpOptions = true,
-    description = "Shows, drains and revokes the VM hosts that run an agent.",
+    description = "Shows, drains, revokes and retires the VM hosts that run an agent.",
     subcommands = {
       AgentCommands.ListCommand.class,
       HostDrainCommand.class,
-      AgentCommands.RevokeCommand.class
+      AgentCommands.RevokeCommand.class,
+      AgentCommands.RetireCommand.class
     })
 public final class AgentCommands {
   private static TextTable table(List<Agent> agents) {
@@ -99,6 +101,37 @@ public final class AgentCommands {
       }
       warn(VmLocationText.atRisk(response, Clock.systemUTC().instant()));
       return print(response, table(response.getAgentsList()));
+    }
+  }
+
+  @Command(
+      name = "retire",
+      description = {
+        "Forgets the VM directories of a host that is gone, which would keep their assets for 90 days.",
+        "The assets become garbage once they have been unused for their usual age, counted from now."
+      })
+  static final class RetireCommand extends MutatingCommand {
+    @Parameters(index = "0", paramLabel = "HOST", description = "The id of the agent or node.")
+    private String host = "";
+
+    @Option(
+        names = "--force",
+        description =
+            "Also accepts a running host, which then reports the directories that it knows again.")
+    private boolean force;
+
+    @Override
+    protected int run(NodeClient client) {
+      var request = RetireHostRequest.newBuilder().setHostId(host).setForce(force).build();
+      var response =
+          changeOnce(client, NodeClient.unary(PrefetchServiceGrpc.getRetireHostMethod(), request));
+      int count = response.getAssetCount();
+      return print(
+          response,
+          count == 0
+              ? "no host with the id " + TextTable.shown(host) + " keeps an asset"
+              : "retired %s; its directories kept %d asset%s"
+                  .formatted(TextTable.shown(host), count, count == 1 ? "" : "s"));
     }
   }
 

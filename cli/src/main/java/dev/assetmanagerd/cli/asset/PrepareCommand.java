@@ -89,7 +89,7 @@ final class PrepareCommand extends MutatingCommand {
   @Option(
       names = "--replace",
       description =
-          "Replaces files even if a VM has written to them, which discards its data. Needs the role snapshotter or operator.")
+          "Replaces files even if they belong to another VM, or a VM has written to them, which discards its data. Needs the role snapshotter or operator.")
   private boolean replace;
 
   @Mixin private FileOwnerOption owner = new FileOwnerOption();

@@ -102,7 +102,8 @@ public final class ClusterOptions {
     return members(values).stream().filter(member -> member.id().equals(nodeId)).findFirst();
   }
 
-  static Path dataDirectory(OptionValues values) {
+  /** DATA_DIR, or its default. */
+  public static Path dataDirectory(OptionValues values) {
     return values
         .find(DATA_DIR)
         .orElseGet(() -> values.get(StorageOptions.DATABASE_PATH).resolveSibling("node"));

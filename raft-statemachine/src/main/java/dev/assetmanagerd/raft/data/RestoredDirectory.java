@@ -45,6 +45,9 @@ public final class RestoredDirectory {
   /** Ignored when checking that the directory is empty, because a new file system contains it. */
   private static final String LOST_AND_FOUND = "lost+found";
 
+  /** The list of this host's VM directories, which no backup has. It outlives a restore. */
+  private static final String PREPARED = "prepared";
+
   private final Path root;
   private final Path work;
 
@@ -84,6 +87,7 @@ public final class RestoredDirectory {
     children.removeAll(CrashCleanup.matching(directory, ".assetmanagerd-native-*"));
     return children.stream()
         .filter(child -> !child.endsWith(LOCK) && !child.endsWith(LOST_AND_FOUND))
+        .filter(child -> !child.endsWith(PREPARED))
         .filter(child -> !DataDirectoryId.isFile(child))
         .findFirst();
   }

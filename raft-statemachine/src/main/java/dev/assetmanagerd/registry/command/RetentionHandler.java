@@ -8,6 +8,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RecordDirectories;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RetentionChanged;
+import dev.assetmanagerd.log.v1.RetireHost;
 import dev.assetmanagerd.log.v1.SetRetentionRule;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -24,6 +25,8 @@ import java.util.List;
 public record RetentionHandler(Transaction tx) {
   private static final int PRUNED_MAX = 1000;
 
+  private static final Outcome RECORDED =
+      Outcome.newBuilder().setDirectoriesRecorded(DirectoriesRecorded.getDefaultInstance()).build();
   private static final Outcome CHANGED =
       Outcome.newBuilder().setRetentionChanged(RetentionChanged.getDefaultInstance()).build();
 
@@ -45,7 +48,12 @@ public record RetentionHandler(Transaction tx) {
                   RecordDirectories.class,
                   FormatFeature.RETENTION,
                   AuditEventDefinition.never(),
-                  RetentionHandler::recordDirectories)),
+                  RetentionHandler::recordDirectories),
+              command(
+                  RetireHost.class,
+                  FormatFeature.HOST_RETIREMENT,
+                  AuditEventDefinition.id(RetireHost::getHostId),
+                  RetentionHandler::retire)),
           List.of(RetentionRuleRows.TABLE, DirectoryRows.TABLE, KernelDates.TABLE));
 
   Outcome set(SetRetentionRule command) {
@@ -83,15 +91,22 @@ public record RetentionHandler(Transaction tx) {
           AssetLastUse.record(tx, id, tx.wallSeconds());
         }
       }
-      for (String id : host.getRemovedAssetIdsList()) {
-        if (rows.remove(host.getHost(), id)) {
-          AssetLastUse.record(tx, id, tx.wallSeconds());
-        }
-      }
+      remove(host.getHost(), host.getRemovedAssetIdsList());
     }
     rows.pruneExpired(PRUNED_MAX);
-    return Outcome.newBuilder()
-        .setDirectoriesRecorded(DirectoriesRecorded.getDefaultInstance())
-        .build();
+    return RECORDED;
+  }
+
+  Outcome retire(RetireHost command) {
+    remove(command.getHost(), command.getAssetIdsList());
+    return RECORDED;
+  }
+
+  private void remove(String host, List<String> assetIds) {
+    for (String id : assetIds) {
+      if (new DirectoryRows(tx).remove(host, id)) {
+        AssetLastUse.record(tx, id, tx.wallSeconds());
+      }
+    }
   }
 }

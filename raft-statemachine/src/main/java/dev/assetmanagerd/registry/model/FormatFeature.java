@@ -191,6 +191,9 @@ public enum FormatFeature {
    */
   REBUILDS(13),
 
+  /** An operator can end the directories of a host. */
+  HOST_RETIREMENT(13),
+
   /**
    * The registry records the order of kernels and root file systems, which one each image name
    * stands for, and the architecture of kernels. It decides whether an upload repeats an asset.

@@ -3,13 +3,15 @@ package dev.assetmanagerd.registry.table;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.ReadContext;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
 /**
- * Which hosts have directories that were prepared from an asset. There is one row for a host and an
- * asset, however many VMs use it. Rows expire on the cluster clock, which stops in an outage.
+ * Which hosts have directories that were prepared from an asset. There is one row for a host's list
+ * and an asset, however many VMs use it. Rows expire on the cluster clock, which stops in an
+ * outage.
  */
 public record DirectoryRows(ReadContext context) {
   public static final TableDefinition TABLE =
@@ -37,17 +39,42 @@ public record DirectoryRows(ReadContext context) {
    */
   public record Host(String id, long leftMillis) {}
 
-  /** The key of a host. It includes the caller, so that no agent can end the rows of another. */
-  public static String key(String caller, String hostId) {
-    return caller + " " + hostId;
+  /**
+   * The key of a host's list. It includes the caller, so that no agent can end the rows of another.
+   */
+  public static String key(String caller, String hostId, String listId) {
+    return caller + " " + hostId + (listId.isEmpty() ? "" : "/" + listId);
+  }
+
+  private static String hostIdOf(String key) {
+    return key.substring(key.lastIndexOf(' ') + 1).replaceFirst("/.*", "");
+  }
+
+  /** The keys of all lists that hosts with this id have reported. */
+  public List<String> keysOf(String hostId) {
+    List<String> keys = new ArrayList<>();
+    for (List<String> next = keyAfter(""); !next.isEmpty(); next = keyAfter(next.getFirst())) {
+      if (hostIdOf(next.getFirst()).equals(hostId)) {
+        keys.addAll(next);
+      }
+    }
+    return keys;
+  }
+
+  private List<String> keyAfter(String key) {
+    return context.has(FormatFeature.RETENTION)
+        ? context.sql.list(
+            "SELECT host FROM prepared_assets WHERE host > ? ORDER BY host LIMIT 1",
+            row -> row.text(1),
+            key)
+        : List.of();
   }
 
   public List<Host> hosts(String assetId, int limit) {
     return context.has(FormatFeature.RETENTION)
         ? context.sql.list(
             "SELECT host, expires_at - ?2 FROM prepared_assets WHERE asset_id = ?1 AND +expires_at > ?2 ORDER BY host LIMIT ?3",
-            row ->
-                new Host(row.text(1).substring(row.text(1).lastIndexOf(' ') + 1), row.integer(2)),
+            row -> new Host(hostIdOf(row.text(1)), row.integer(2)),
             assetId,
             context.clockMillis(),
             limit)

@@ -38,6 +38,7 @@ import java.util.function.Consumer;
  *       changed, or that is open for writing, is kept or fails the request, unless the {@link
  *       PlacementItem} asks to replace it. Files are replaced atomically: processes that have the
  *       old one open keep it.
+ *   <li>A directory belongs to one VM; see {@link DirectoryUser}.
  *   <li>Files need not survive a power cut, which ends the VM, too. But a later request never
  *       mistakes a partial file for a complete one.
  * </ul>
@@ -214,7 +215,7 @@ public final class FilePlacer {
       FileOwnerAndMode access,
       BooleanSupplier awaited)
       throws PlacementException {
-    return place(targetDirectory, items, access, awaited, files -> {});
+    return place(targetDirectory, items, access, DirectoryUser.UNCHECKED, awaited, files -> {});
   }
 
   /**
@@ -227,6 +228,7 @@ public final class FilePlacer {
       Path targetDirectory,
       List<PlacementItem> items,
       FileOwnerAndMode access,
+      DirectoryUser user,
       BooleanSupplier awaited,
       Consumer<VmFiles> confirm)
       throws PlacementException {
@@ -245,7 +247,8 @@ public final class FilePlacer {
           FileStager.source(file.path());
         }
       }
-      return new PlacementRequest(roots, reflink, copier, access, directoryLock::isAwaited, confirm)
+      return new PlacementRequest(
+              roots, reflink, copier, access, user, directoryLock::isAwaited, confirm)
           .run(directory, items, abandonedBefore());
     } catch (PlacementException e) {
       throw e;

@@ -45,6 +45,7 @@ final class PlacementRequest {
   private final Reflink reflink;
   private final FileCopier copier;
   private final FileOwnerAndMode access;
+  private final DirectoryUser user;
   private final BooleanSupplier awaited;
   private final Consumer<VmFiles> confirm;
 
@@ -59,6 +60,7 @@ final class PlacementRequest {
       Reflink reflink,
       FileCopier copier,
       FileOwnerAndMode access,
+      DirectoryUser user,
       BooleanSupplier awaited,
       Consumer<VmFiles> confirm) {
     this.confirm = confirm;
@@ -66,6 +68,7 @@ final class PlacementRequest {
     this.reflink = reflink;
     this.copier = copier;
     this.access = access;
+    this.user = user;
     this.awaited = awaited;
   }
 
@@ -179,6 +182,7 @@ final class PlacementRequest {
         stager.requireReplaceable(item, real.path().resolve(name), real.name().resolve(name));
       }
     }
+    List<Long> recorded = user.check(real, present.stream().filter(made::containsKey).toList());
     stager.grant();
     for (var file : made.entrySet()) {
       Path target = real.path().resolve(file.getKey());
@@ -188,6 +192,7 @@ final class PlacementRequest {
         created.add(new Created(target, inode));
       }
     }
+    user.record(real, recorded, items);
   }
 
   private static void requireNoSet(PathHandle real, List<PlacementItem> items, String replaced)

@@ -190,7 +190,13 @@ class FilePlacerTest {
     List<PlacementItem> items = List.of(item("rootfs.ext4", COPY));
 
     assertThatThrownBy(() ->
-            placement.place(target, items, FileOwnerAndMode.DEFAULT, () -> false, otherProcess))
+            placement.place(
+                target,
+                items,
+                FileOwnerAndMode.DEFAULT,
+                DirectoryUser.UNCHECKED,
+                () -> false,
+                otherProcess))
         .hasMessageContaining("rootfs.ext4");
 
     assertThat(file).binaryContent().isEqualTo(ofAGuest);

@@ -193,6 +193,7 @@ class WrittenFilesTest {
             temp.resolve("jails/vm"),
             List.of(item),
             FileOwnerAndMode.DEFAULT,
+            DirectoryUser.UNCHECKED,
             () -> true,
             meanwhile);
   }

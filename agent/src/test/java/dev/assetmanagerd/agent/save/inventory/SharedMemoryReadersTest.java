@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.storage.file.LibC;
+import dev.assetmanagerd.storage.place.DirectoryUser;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.FileOwnerAndMode;
 import dev.assetmanagerd.storage.place.FilePlacer;
@@ -104,6 +105,7 @@ class SharedMemoryReadersTest {
                         0,
                         "")),
                 FileOwnerAndMode.of(Optional.of(new FileOwner(uid, 100)), 0600),
+                DirectoryUser.UNCHECKED,
                 () -> true,
                 staged -> confirm.run());
     return DirectoryRecord.newBuilder()

@@ -95,7 +95,7 @@ final class HostFiles {
         if (!owned.contains(name.group(1))) {
           found.add("keeps a %s that no asset needs: %s".formatted(what, directory.resolve(file)));
         }
-      } else if (!List.of("lock", "index", "damaged", "prepared").contains(file)) {
+      } else if (!List.of("lock", "index", "damaged").contains(file)) {
         found.add("keeps an unfinished %s: %s".formatted(what, directory.resolve(file)));
       }
     }

@@ -1,22 +1,27 @@
 package dev.assetmanagerd.host.prepare;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import com.google.common.base.Splitter;
 import com.google.common.collect.Interner;
 import com.google.common.collect.Interners;
 import com.google.common.collect.Maps;
+import com.google.common.collect.Sets;
+import com.google.common.collect.Streams;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.base.JobThread;
+import dev.assetmanagerd.host.prepare.DirectoryJournal.Ended;
+import dev.assetmanagerd.host.prepare.DirectoryJournal.Entry;
+import dev.assetmanagerd.host.prepare.DirectoryJournal.Forgotten;
+import dev.assetmanagerd.host.prepare.DirectoryJournal.ListId;
+import dev.assetmanagerd.host.prepare.DirectoryJournal.Missing;
+import dev.assetmanagerd.host.prepare.DirectoryJournal.Mounted;
+import dev.assetmanagerd.host.prepare.DirectoryJournal.Placed;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -25,39 +30,36 @@ import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Knows from which assets the directories of this host were prepared, for as long as they exist.
- * metald never renews its leases, so only the directory shows that a VM still needs its image.
+ * Knows from which assets the directories of this host were prepared. metald never renews its
+ * leases, so only the directory shows that a VM still needs its image.
  *
- * <p>A directory that was moved or unmounted looks like a deleted one. So a missing directory keeps
- * nothing, but is remembered, and counts again when it is back.
- *
- * <p>The file is a journal of {@link Line}s. All I/O happens on a thread of its own, so a slow disk
- * delays no VM. Thread-safe.
+ * <p>A directory counts until this host has seen it go. So the host says which assets it has, and
+ * which it has ended, and the cluster keeps whatever is neither: the assets of a directory that is
+ * not mounted, or that an outdated copy of the list does not know. A list that was lost or damaged
+ * continues under a new id, because it cannot tell when the last directory of an asset goes.
  *
  * <p>A later prepare that replaces a file in a directory also replaces its asset, and one that
  * finds the directory empty replaces all. A directory that the host may not read counts as
- * existing. The host remembers the last 20,000 directories that went missing, and notices within a
- * minute if one returns. The saves of a VM are not reported, because they follow that VM's own
- * settings.
+ * existing. One that was moved looks like a deleted one, so the host remembers the last 20,000 that
+ * went missing, and notices within a minute if one returns. The saves of a VM are not reported,
+ * because they follow that VM's own settings.
  *
- * <p>The cluster records only a host's first and last directory of an asset, and renews a host's
- * reports eight times in {@code GC_MAX_AGE}. A report expires by the cluster's running time, so a
- * restart, a new leader or an outage loses nothing.
+ * <p>All I/O happens on a thread of its own, so a slow disk delays no VM. Thread-safe.
  */
 public final class PreparedDirectories {
   /** The most assets that one host can keep in this way. */
   public static final int ASSETS_MAX = 10_000;
 
-  /** Beyond this many missing directories, the one that has been missing longest is forgotten. */
+  /** Beyond this many missing directories, or ended assets, the oldest is forgotten. */
   static final int MISSING_MAX = 20_000;
 
-  /** The journal's name, in an agent's AGENT_DIR or a node's CACHE_DIR. */
+  /** The journal's name, in an agent's AGENT_DIR or a node's DATA_DIR. */
   public static final String FILE_NAME = "prepared";
 
   private static final Logger log = LoggerFactory.getLogger(PreparedDirectories.class);
@@ -66,20 +68,17 @@ public final class PreparedDirectories {
   /** Longer, because there are many missing directories, and few come back. */
   private static final Duration SEARCH_INTERVAL = Duration.ofMinutes(1);
 
-  private static final String MISSING = "missing";
-  private static final String FORGOTTEN = "forgotten";
-
   /**
-   * An asset that was placed under a file name, in place of any earlier one. Without an asset, the
-   * name is MISSING or FORGOTTEN, and says what became of the directory.
+   * What the last check has found.
+   *
+   * @param assetIds those of the directories that exist
+   * @param ended the assets whose last directory this list has seen go
    */
-  private record Line(String assetId, String name, String directory) {
-    String text() {
-      return assetId + "\t" + name + "\t" + directory + "\n";
-    }
-  }
+  public record Inventory(String listId, List<String> assetIds, Set<String> ended) {}
 
   private final Path file;
+  private final Optional<Path> formerFile;
+  private final List<Path> roots;
   private final JobThread thread;
   private volatile Runnable onChange = () -> {};
 
@@ -89,33 +88,57 @@ public final class PreparedDirectories {
   /** The ids of the assets by their file names, for each directory. Only the thread uses these. */
   private final Map<String, Map<String, String>> directories = new HashMap<>();
 
+  private final Map<String, MountPoints> mounts = new HashMap<>();
+
   /** Some of the directories, in the order in which they went missing. */
   private final SequencedSet<String> missing = new LinkedHashSet<>();
 
+  /** The assets of which a directory has gone, the latest last. They may have others. */
+  private final SequencedSet<String> ended = new LinkedHashSet<>();
+
+  private String listId = UUID.randomUUID().toString();
   private int linesSinceRewrite;
   private boolean loaded;
   private boolean needsSync;
   private boolean needsRewrite;
   private boolean failing;
+  private volatile Optional<Inventory> inventory = Optional.empty();
 
-  private volatile Optional<List<String>> assetIds = Optional.empty();
-
-  /** Begins to check the directories, on a thread that nothing else may use. */
-  public PreparedDirectories(Path file, JobThread thread) {
+  /**
+   * Begins to check the directories, on a thread that nothing else may use.
+   *
+   * @param formerFile where an earlier version kept the list; it is moved
+   * @param roots the host's PREPARE_ROOTS
+   */
+  public PreparedDirectories(
+      Path file, Optional<Path> formerFile, List<Path> roots, JobThread thread) {
     this.file = file;
+    this.formerFile = formerFile.filter(former -> !former.equals(file));
+    this.roots = roots;
     this.thread = thread;
     thread.start("prepared-directories", JobSchedule.every(CHECK_INTERVAL), _ -> check());
     thread.every("missing-directories", SEARCH_INTERVAL, this::findReturned);
   }
 
-  /** The assets of the directories that existed at the last check; empty if that is not known. */
-  public Optional<List<String>> assetIds() {
-    return assetIds;
+  /** Empty until the first check. */
+  public Optional<Inventory> inventory() {
+    return inventory;
   }
 
-  /** Sets what runs after {@link #assetIds} has changed. */
+  /** Sets what runs after the existing directories have got other assets. */
   public void onChange(Runnable listener) {
     onChange = listener;
+  }
+
+  /** Continues under another id, because a clone of this host may have the same list. */
+  public void renameList(String id) {
+    thread.execute(() -> {
+      if (!listId.equals(id)) {
+        listId = id;
+        needsRewrite = true;
+        check();
+      }
+    });
   }
 
   /**
@@ -131,9 +154,9 @@ public final class PreparedDirectories {
           // This may be the earlier directory, or a new one at its path.
           Map<String, String> still =
               Map.copyOf(Maps.filterKeys(assetsOf(path), name -> mayExist(path + "/" + name)));
-          record(Stream.concat(Stream.of(new Line("", FORGOTTEN, path)), lines(path, still)));
+          record(Stream.concat(Stream.of(new Forgotten(path)), placed(path, still)));
         }
-        record(lines(path, assets));
+        record(Stream.concat(placed(path, assets), changedMounts(path)));
       });
     }
   }
@@ -145,7 +168,7 @@ public final class PreparedDirectories {
   void forget(Path directory) {
     thread.execute(() -> {
       if (directories.containsKey(directory.toString())) {
-        record(Stream.of(new Line("", FORGOTTEN, directory.toString())));
+        record(Stream.of(new Forgotten(directory.toString())));
       }
     });
   }
@@ -154,37 +177,70 @@ public final class PreparedDirectories {
     return directories.getOrDefault(directory, Map.of());
   }
 
-  private void apply(Line line) {
-    String directory = line.directory();
-    missing.remove(directory);
-    if (!line.assetId().isEmpty()) {
-      Map<String, String> all = new HashMap<>(assetsOf(directory));
-      all.put(line.name(), line.assetId());
-      directories.put(directory, contents.intern(Map.copyOf(all)));
-    } else if (line.name().equals(FORGOTTEN)) {
-      directories.remove(directory);
-    } else if (directories.containsKey(directory)) {
-      missing.add(directory);
-      if (missing.size() > MISSING_MAX) {
-        directories.remove(missing.removeFirst());
+  private MountPoints mountsOf(String directory) {
+    return mounts.getOrDefault(directory, MountPoints.NONE);
+  }
+
+  private Stream<Entry> changedMounts(String directory) {
+    MountPoints now = MountPoints.of(Path.of(directory));
+    return now.equals(mountsOf(directory)) ? Stream.of() : Stream.of(new Mounted(directory, now));
+  }
+
+  private void apply(Entry entry) {
+    switch (entry) {
+      case Placed(var directory, var name, var assetId) -> {
+        missing.remove(directory);
+        Map<String, String> all = new HashMap<>(assetsOf(directory));
+        Optional.ofNullable(all.put(name, assetId)).ifPresent(this::end);
+        directories.put(directory, contents.intern(Map.copyOf(all)));
       }
+      case Missing(var directory) -> {
+        assetsOf(directory).values().forEach(this::end);
+        if (directories.containsKey(directory)) {
+          missing.addLast(directory);
+        }
+        if (missing.size() > MISSING_MAX) {
+          remove(missing.getFirst());
+        }
+      }
+      case Forgotten(var directory) -> {
+        assetsOf(directory).values().forEach(this::end);
+        remove(directory);
+      }
+      case Mounted(var directory, var points) -> mounts.put(directory, points);
+      case Ended(var assetId) -> end(assetId);
+      case ListId _ -> {}
+    }
+  }
+
+  private void remove(String directory) {
+    directories.remove(directory);
+    mounts.remove(directory);
+    missing.remove(directory);
+  }
+
+  private void end(String assetId) {
+    ended.addLast(assetId);
+    if (ended.size() > MISSING_MAX) {
+      ended.removeFirst();
     }
   }
 
   /** Survives the end of this process. The next check makes it survive a loss of power. */
-  private void record(Stream<Line> changes) {
-    List<Line> lines = changes.toList();
-    if (lines.isEmpty()) {
+  private void record(Stream<? extends Entry> changes) {
+    List<? extends Entry> entries = changes.toList();
+    if (entries.isEmpty()) {
       return;
     }
-    lines.forEach(this::apply);
-    linesSinceRewrite += lines.size();
+    entries.forEach(this::apply);
+    linesSinceRewrite += entries.size();
     needsSync = true;
-    needsRewrite |= Files.notExists(file);
     try {
-      // The first line break ends a line that an earlier failure has left incomplete.
-      Files.writeString(
-          file, "\n" + text(lines.stream()), StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+      if (loaded && (needsRewrite || Files.notExists(file))) {
+        rewrite();
+      } else {
+        Files.writeString(file, DirectoryJournal.text(entries.stream()), StandardOpenOption.APPEND);
+      }
     } catch (IOException e) {
       needsRewrite = true;
       log.debug("cannot append to {}; the next check writes it", file, e);
@@ -195,23 +251,17 @@ public final class PreparedDirectories {
     record(
         missing.stream()
             .filter(directory -> Files.exists(Path.of(directory)))
-            .flatMap(directory -> lines(directory, assetsOf(directory))));
+            .flatMap(directory -> placed(directory, assetsOf(directory))));
   }
 
   private void check() {
     try {
-      if (!loaded) {
-        load();
-      }
-      record(
-          present()
-              .filter(directory -> !mayExist(directory))
-              .map(directory -> new Line("", MISSING, directory)));
-      List<String> before = assetIds.orElse(List.of());
-      List<String> now = assetsOfPresent();
-      assetIds = Optional.of(now);
-      if (!now.equals(before)) {
-        onChange.run();
+      try {
+        if (!loaded) {
+          load();
+        }
+      } finally {
+        takeInventory(); // new directories count even if the file cannot be read
       }
       save();
       failing = false;
@@ -223,17 +273,44 @@ public final class PreparedDirectories {
     }
   }
 
-  /** Also restores a file that was deleted, as happens when a node's cache is emptied. */
+  private void takeInventory() {
+    Set<String> existing = new TreeSet<>();
+    Set<String> unmounted = new HashSet<>();
+    for (String directory : notMissing()) {
+      if (mayExist(directory)) {
+        existing.addAll(assetsOf(directory).values());
+      } else if (!mountsOf(directory).areMounted(Path.of(directory), roots)) {
+        unmounted.addAll(assetsOf(directory).values());
+      } else if (!mayExist(directory)) { // its file system may have just been mounted
+        record(Stream.of(new Missing(directory)));
+      } else {
+        existing.addAll(assetsOf(directory).values());
+      }
+    }
+    if (existing.size() > ASSETS_MAX && needsSync) {
+      log.warn(
+          "the directories in {} were prepared from {} assets, but only {} of them are kept from garbage collection; delete the directories that no VM needs",
+          file,
+          existing.size(),
+          ASSETS_MAX);
+    }
+    ended.removeAll(existing);
+    List<String> before = inventory.map(Inventory::assetIds).orElse(List.of());
+    List<String> now = existing.stream().limit(ASSETS_MAX).toList();
+    inventory =
+        Optional.of(new Inventory(listId, now, Sets.difference(ended, unmounted).immutableCopy()));
+    if (!now.equals(before)) {
+      onChange.run();
+    }
+  }
+
+  /** Also restores a file that was deleted. */
   private void save() throws IOException {
-    if (needsRewrite
-        || linesSinceRewrite > 4 * directories.size()
-        || (!directories.isEmpty() && Files.notExists(file))) {
-      Stream<Line> placed =
-          directories.keySet().stream().flatMap(directory -> lines(directory, assetsOf(directory)));
-      Stream<Line> marks = missing.stream().map(directory -> new Line("", MISSING, directory));
-      Files.createDirectories(DurableFiles.directoryOf(file));
-      DurableFiles.write(file, text(Stream.concat(placed, marks)));
-      linesSinceRewrite = 0;
+    if (directories.isEmpty() && ended.isEmpty()) {
+      return; // so the clones of an unused host get different ids
+    }
+    if (needsRewrite || linesSinceRewrite > 4 * directories.size() || Files.notExists(file)) {
+      rewrite();
     } else if (needsSync) {
       needsRewrite = true; // a second attempt to sync could succeed without the lost lines
       DurableFiles.syncFile(file);
@@ -242,14 +319,45 @@ public final class PreparedDirectories {
     needsSync = false;
   }
 
+  private void rewrite() throws IOException {
+    Files.createDirectories(DurableFiles.directoryOf(file));
+    DurableFiles.write(
+        file, DirectoryJournal.text(Stream.concat(Stream.of(new ListId(listId)), state())));
+    linesSinceRewrite = 0;
+    needsRewrite = false;
+  }
+
+  private Stream<Entry> state() {
+    return Streams.<Entry>concat(
+        directories.keySet().stream().flatMap(directory -> placed(directory, assetsOf(directory))),
+        mounts.keySet().stream().map(directory -> new Mounted(directory, mountsOf(directory))),
+        missing.stream().map(Missing::new),
+        ended.stream().map(Ended::new));
+  }
+
   private void load() throws IOException {
-    List<Line> lines = journal(file);
-    Map<String, Map<String, String>> sinceStart = Map.copyOf(directories);
-    lines.forEach(this::apply);
-    linesSinceRewrite += lines.size();
-    sinceStart.forEach((directory, assets) -> lines(directory, assets).forEach(this::apply));
+    Path source = formerFile.filter(Files::exists).filter(_ -> Files.notExists(file)).orElse(file);
+    DirectoryJournal journal = DirectoryJournal.read(source);
+    if (journal.listId().isEmpty() && source.toFile().length() > 0) {
+      log.warn(
+          "the list of prepared directories in {} is damaged; the cluster keeps the assets that it has listed for 90 days, or until \"host retire\"",
+          source);
+    }
+    listId = journal.listId().orElse(listId);
+    List<Entry> sinceStart = state().toList();
+    Stream.concat(journal.entries().stream(), sinceStart.stream()).forEach(this::apply);
+    // The file systems may have been rearranged while the host was down.
+    notMissing().stream()
+        .filter(directory -> Files.exists(Path.of(directory)))
+        .flatMap(this::changedMounts)
+        .forEach(this::apply);
     loaded = true;
+    needsRewrite = true;
     findReturned();
+    if (!source.equals(file)) {
+      save();
+      Files.delete(source);
+    }
   }
 
   /**
@@ -259,39 +367,15 @@ public final class PreparedDirectories {
    */
   public static Map<Path, Map<String, String>> read(Path file) throws IOException {
     Map<Path, Map<String, String>> all = new TreeMap<>();
-    for (Line line : journal(file)) {
-      Path directory = Path.of(line.directory());
-      if (!line.assetId().isEmpty()) {
-        all.computeIfAbsent(directory, _ -> new TreeMap<>()).put(line.name(), line.assetId());
-      } else if (line.name().equals(FORGOTTEN)) {
-        all.remove(directory);
+    for (Entry entry : DirectoryJournal.read(file).entries()) {
+      if (entry instanceof Placed(var directory, var name, var assetId)) {
+        all.computeIfAbsent(Path.of(directory), _ -> new TreeMap<>()).put(name, assetId);
+      } else if (entry instanceof Forgotten(var directory)) {
+        all.remove(Path.of(directory));
       }
     }
     all.keySet().removeIf(Files::notExists);
     return all;
-  }
-
-  private static List<Line> journal(Path file) throws IOException {
-    String text = Files.notExists(file) ? "" : new String(Files.readAllBytes(file), UTF_8);
-    List<Line> lines = new ArrayList<>();
-    for (String line : Splitter.on('\n').split(text)) {
-      List<String> fields = Splitter.on('\t').limit(3).splitToList(line);
-      if (fields.size() == 3
-          && isAbsolutePath(fields.get(2) + "/" + fields.get(1))
-          && !fields.get(2).isEmpty()) {
-        lines.add(new Line(fields.get(0), fields.get(1), fields.get(2)));
-      }
-    }
-    return lines;
-  }
-
-  /** A loss of power can leave anything in the last lines. */
-  private static boolean isAbsolutePath(String text) {
-    try {
-      return Path.of(text).isAbsolute();
-    } catch (InvalidPathException e) {
-      return false;
-    }
   }
 
   /** What cannot be checked counts as existing. */
@@ -299,29 +383,12 @@ public final class PreparedDirectories {
     return !Files.notExists(Path.of(path));
   }
 
-  private Stream<String> present() {
-    return directories.keySet().stream().filter(directory -> !missing.contains(directory));
+  private List<String> notMissing() {
+    return List.copyOf(Sets.difference(directories.keySet(), missing));
   }
 
-  private List<String> assetsOfPresent() {
-    Set<String> ids = new TreeSet<>();
-    present().forEach(directory -> ids.addAll(assetsOf(directory).values()));
-    if (ids.size() > ASSETS_MAX && needsSync) {
-      log.warn(
-          "the directories in {} were prepared from {} assets, but only {} of them are kept from garbage collection; delete the directories that no VM needs",
-          file,
-          ids.size(),
-          ASSETS_MAX);
-    }
-    return ids.stream().limit(ASSETS_MAX).toList();
-  }
-
-  private static Stream<Line> lines(String directory, Map<String, String> assets) {
+  private static Stream<Entry> placed(String directory, Map<String, String> assets) {
     return assets.entrySet().stream()
-        .map(asset -> new Line(asset.getValue(), asset.getKey(), directory));
-  }
-
-  private static String text(Stream<Line> lines) {
-    return lines.map(Line::text).collect(Collectors.joining());
+        .map(asset -> new Placed(directory, asset.getKey(), asset.getValue()));
   }
 }

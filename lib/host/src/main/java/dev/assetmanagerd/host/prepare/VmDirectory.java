@@ -6,6 +6,7 @@ import dev.assetmanagerd.call.PrepareHeaders;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.settings.PrepareSettings;
+import dev.assetmanagerd.storage.place.DirectoryUser;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.FileOwnerAndMode;
 import dev.assetmanagerd.storage.place.FilePlacer;
@@ -59,11 +60,17 @@ public final class VmDirectory {
         && !access.permissions().contains(PosixFilePermission.OTHERS_WRITE);
   }
 
-  /** See {@link FilePlacer#place(Path, List, FileOwnerAndMode, BooleanSupplier, Consumer)}. */
+  /**
+   * See {@link FilePlacer#place(Path, List, FileOwnerAndMode, DirectoryUser, BooleanSupplier,
+   * Consumer)}.
+   */
   List<PlacedFile> place(
-      List<PlacementItem> items, BooleanSupplier awaited, Consumer<VmFiles> confirm)
+      List<PlacementItem> items,
+      DirectoryUser user,
+      BooleanSupplier awaited,
+      Consumer<VmFiles> confirm)
       throws PlacementException {
-    return placement.place(path, items, access, awaited, confirm);
+    return placement.place(path, items, access, user, awaited, confirm);
   }
 
   /** Throws if this directory holds a VM, or lies in one that does. */

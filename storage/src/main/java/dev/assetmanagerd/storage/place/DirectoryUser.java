@@ -1,0 +1,90 @@
+package dev.assetmanagerd.storage.place;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.assetmanagerd.storage.place.PlacementException.Reason;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.LongBuffer;
+import java.util.Collection;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The VM for which a request places files. A directory belongs to that VM for as long as one of
+ * those files is there. An extended attribute of the directory has hashes of the VM's name and of
+ * the files' names.
+ *
+ * @param vm empty if the request names none. It may then add files, but replace none of a VM's
+ * @param takesOver whether the directory may belong to another VM
+ */
+public record DirectoryUser(String vm, boolean takesOver) {
+  /** For callers that decide by themselves who may use a directory. */
+  public static final DirectoryUser UNCHECKED = new DirectoryUser("", true);
+
+  private static final Logger log = LoggerFactory.getLogger(DirectoryUser.class);
+  private static final String ATTRIBUTE = "assetmanagerd.vm";
+
+  /** ext4 has one block for all attributes of a file. */
+  private static final int MAX_HASHES = 256;
+
+  /**
+   * Throws unless the request may go on. Returns what {@link #record} needs afterwards.
+   *
+   * @param replaced the names of the existing files that the request would replace
+   */
+  List<Long> check(PathHandle directory, Collection<String> replaced) throws IOException {
+    List<Long> recorded = read(directory);
+    if (recorded.isEmpty() || takesOver || recorded.getFirst() == hash(vm)) {
+      return recorded;
+    }
+    for (String name : vm.isEmpty() ? replaced : VmFiles.list(directory)) {
+      if (recorded.contains(hash(name))) {
+        throw new PlacementException(
+            Reason.IN_THE_WAY,
+            directory.name().resolve(name),
+            "was placed with another prepared_for (--for), and a directory belongs to one VM. Use a"
+                + " new directory, or empty this one. To discard that VM's files, set replace (--replace)",
+            null);
+      }
+    }
+    return recorded;
+  }
+
+  /** Records the VM and its files, once they are placed. */
+  void record(PathHandle directory, List<Long> before, List<PlacementItem> items) {
+    if (vm.isEmpty() && (before.isEmpty() || !takesOver)) {
+      return;
+    }
+    Set<Long> hashes = new LinkedHashSet<>(List.of(hash(vm)));
+    hashes.addAll(items.stream().map(item -> hash(item.fileName())).toList());
+    hashes.addAll(before.stream().skip(1).toList());
+    ByteBuffer value = ByteBuffer.allocate(MAX_HASHES * Long.BYTES);
+    hashes.stream().limit(vm.isEmpty() ? 0 : MAX_HASHES).forEach(value::putLong);
+    try {
+      ContentIdAttribute.view(directory.path()).write(ATTRIBUTE, value.flip());
+    } catch (IOException | UnsupportedOperationException e) {
+      log.debug("only written disks are protected in {}", directory.name(), e);
+    }
+  }
+
+  private static List<Long> read(PathHandle directory) {
+    ByteBuffer value = ByteBuffer.allocate(MAX_HASHES * Long.BYTES);
+    try {
+      ContentIdAttribute.view(directory.path()).read(ATTRIBUTE, value);
+    } catch (IOException | UnsupportedOperationException _) {
+      return List.of();
+    }
+    LongBuffer hashes = value.flip().asLongBuffer();
+    return IntStream.range(0, hashes.limit()).mapToObj(hashes::get).toList();
+  }
+
+  private static long hash(String text) {
+    return UUID.nameUUIDFromBytes(text.getBytes(UTF_8)).getMostSignificantBits();
+  }
+}
