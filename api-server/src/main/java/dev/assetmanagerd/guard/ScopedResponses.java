@@ -77,10 +77,14 @@ record ScopedResponses(RegistryAccess registry, AccessScope scope) {
   private Message leases(RegistryView view, ListLeasesResponse list) {
     return list.getLeasesList().stream()
             .limit(1)
-            .allMatch(lease -> view.asset(lease.getAssetId()).filter(scope::owns).isPresent())
+            .allMatch(lease -> view.asset(lease.getAssetId()).filter(this::showsLeases).isPresent())
         ? list
         : ListLeasesResponse.getDefaultInstance();
   }
+
+  private boolean showsLeases(Asset asset) {
+ return scope.owns(asset) && !scope.isOnlyFirstUserOf(asset);
+}
 
   private Message changes(RegistryView view, WatchAssetsResponse watch) {
     return watch.toBuilder()
@@ -94,7 +98,7 @@ record ScopedResponses(RegistryAccess registry, AccessScope scope) {
     boolean readable = scope.reads(asset.getLabelsMap()) && !view.hides(asset, view.visibility());
     return switch (change.getKind()) {
       case KIND_ASSET -> readable && scope.isIn(asset.getLabelsMap());
-      case KIND_LEASE -> readable && scope.owns(asset);
+      case KIND_LEASE -> readable && showsLeases(asset);
       case KIND_CHANNEL -> readable && visibility(view).reads(change.getChannel());
       default -> false;
     };

@@ -37,7 +37,8 @@ class ScopesTest {
           "admin", "--role operator --label team=web --channel web/*",
           "images", "--role producer --label team=web --type rootfs",
           "prod", "--role reader --label team=web --label env=prod",
-          "mover", "--role operator --channel any/stable");
+          "tenant", "--role operator --label tenant_id=first",
+ "mover", "--role operator --channel any/stable");
 
   @RegisterExtension final Servers servers = new Servers();
 
@@ -240,6 +241,20 @@ class ScopesTest {
     as("web", 4, "asset get import-~api");
     as("web", 0, "asset get import-for-web");
     as("web", 0, "asset get import-image");
+  }
+
+  @Test
+  void tenantThatAskedFirstForABuiltImageCannotTakeItFromTheOthers() throws Exception {
+    String labels = " --type rootfs --label docker_image=common --label build_id=8";
+    upload("root", "built-for-all --label tenant_id=first" + labels);
+
+    as("tenant", 0, "asset get built-for-all");
+    assertThat(as("tenant", DENIED, "asset delete built-for-all --force")).contains(OUTSIDE);
+    as("root", 0, "asset acquire built-for-all --by vm-of-second");
+    assertThat(as("tenant", 0, "lease list --asset built-for-all")).doesNotContain("vm-of-second");
+
+    upload("tenant", "uploaded-by-first" + labels);
+    as("tenant", 0, "asset delete uploaded-by-first");
   }
 
   @Test

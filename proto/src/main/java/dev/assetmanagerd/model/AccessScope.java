@@ -39,6 +39,9 @@ public record AccessScope(Scope message) {
   public static final ImmutableList<String> KEYS_OF_BUILDS =
       ImmutableList.of("build_id", "docker_image");
 
+  /** A built image gets these labels from the caller that has started its build. */
+  private static final ImmutableList<String> KEYS_OF_TENANTS = ImmutableList.of("tenant_id", "customer_id");
+
   public Map<String, String> labels() {
     return message.getLabelsMap();
   }
@@ -100,6 +103,15 @@ public record AccessScope(Scope message) {
   /** Whether the caller could have created the asset. It may then sign it. */
   public boolean covers(AssetOrBuilder asset) {
     return isOwn(asset.getLabelsMap()) && allows(asset.getType());
+  }
+
+  /**
+   * Whether the asset is a built image that has this scope's labels only because its tenant has asked for it first. The VMs of all tenants boot it.
+   */
+  public boolean isOnlyFirstUserOf(AssetOrBuilder asset) {
+    return KEYS_OF_TENANTS.containsAll(labels().keySet())
+        && asset.getLabelsMap().keySet().containsAll(KEYS_OF_BUILDS)
+        && !asset.containsLabels(MARK);
   }
 
   /** Whether the caller may relabel and delete the asset. A scope without labels owns nothing. */

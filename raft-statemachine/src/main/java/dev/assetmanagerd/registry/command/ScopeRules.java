@@ -12,6 +12,7 @@ import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.model.AccessScope;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.registry.table.ChannelRows;
@@ -55,9 +56,9 @@ public record ScopeRules(Transaction tx, AccessScope scope) {
                       asset -> scope.covers(asset) && scope.isMarked(asset.getLabelsMap())));
       case CHANGE_LABELS -> first(command.getChangeLabels().getEditsList(), this::relabel);
       case ADD_SIGNATURE ->
-          asset("asset_id", command.getAddSignature().getAssetId(), scope::covers);
+          asset("asset_id", command.getAddSignature().getAssetId(), this::covers);
       case REMOVE_SIGNATURES ->
-          asset("asset_id", command.getRemoveSignatures().getAssetId(), scope::owns);
+          asset("asset_id", command.getRemoveSignatures().getAssetId(), this::owns);
       case MARK_DELETING ->
           first(
               command.getMarkDeleting().getAssetIdsList(),
@@ -78,12 +79,12 @@ public record ScopeRules(Transaction tx, AccessScope scope) {
     String channel = command.getBuilt().getChannel();
     return creates(wanted)
         .or(() -> channel.isEmpty() ? Optional.empty() : channel("channel", channel))
-        .or(() -> asset("id", id, scope::covers))
+        .or(() -> asset("id", id, this::covers))
         // Whoever still uses the id of a deleted asset would get this caller's bytes.
         .or(() ->
             tx.asset(id).isPresent()
                 ? Optional.empty()
-                : deletions(id, tx.deleted().deletion(id, 0).stream().toList(), scope::covers))
+                : deletions(id, tx.deleted().deletion(id, 0).stream().toList(), this::covers))
         .or(() -> unless(!new FormerIds(tx).wasOutside(scope, id), "id", deleted(id)))
         .or(() ->
             unless(
@@ -154,9 +155,17 @@ public record ScopeRules(Transaction tx, AccessScope scope) {
     return !new ScopeVisibility(tx, scope).dependsOnItsSets(asset);
   }
 
+  private boolean covers(Asset asset) {
+    return scope.covers(asset) && !(tx.has(FormatFeature.SHARED_BUILDS) && scope.isOnlyFirstUserOf(asset));
+  }
+
+  private boolean owns(Asset asset) {
+    return scope.owns(asset) && covers(asset);
+  }
+
   /** A file changes only with its set, because its labels may be those of the set's former team. */
   private boolean mayChange(Asset asset) {
-    return scope.owns(asset) && !SetRows.isFile(asset);
+    return owns(asset) && !SetRows.isFile(asset);
   }
 
   private Optional<Outcome> relabel(Edit edit) {

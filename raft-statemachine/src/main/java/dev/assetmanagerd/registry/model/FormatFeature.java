@@ -185,6 +185,8 @@ public enum FormatFeature {
   /** A late report of an earlier run changes nothing about a VM's owner. */
   REPORTS_IN_ORDER(12),
 
+  /** A scope does not own a built image only because its tenant has asked for it first. */
+  SHARED_BUILDS(13),
   /**
    * An image that exists can be built again, and a build keeps a request key that builderd has not
    * answered.
