@@ -254,6 +254,17 @@ class BuilderdUploadsTest {
   }
 
   @Test
+  void forcedQueryDoesNotReplaceAnImageThatAnOperatorHasUploaded() {
+    Asset uploaded = service.upload(result("").clearId().setCreatedBy("ops").removeLabels("build_id"), BYTES);
+
+    QueryAssetsResponse response = force();
+
+    assertThat(response.getAssetsList()).containsExactly(uploaded);
+    assertThat(response.getTriggeredBuildsList()).isEmpty();
+    assertThat(unfinished()).isEmpty();
+  }
+
+  @Test
   void failedRebuildLeavesTheFormerImageAndCanBeForcedAgainAtOnce() {
     Asset former = service.upload(result("b-1"), BYTES);
     force();

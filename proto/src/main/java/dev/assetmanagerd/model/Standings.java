@@ -54,6 +54,11 @@ public final class Standings {
         && asset.getCreatedBy().equals("builderd");
   }
 
+  /** Whether a builder has made the image. Pulls have a build id too, but not as a label. */
+  public static boolean isBuilt(AssetOrBuilder asset) {
+    return asset.containsLabels("build_id") || asset.getCreatedBy().equals("builderd");
+  }
+
   public static boolean isHeld(Standing standing) {
     return standing.getHold() != Standing.Hold.HOLD_UNSPECIFIED;
   }

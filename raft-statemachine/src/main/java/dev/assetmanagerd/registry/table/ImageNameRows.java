@@ -139,6 +139,13 @@ public record ImageNameRows(ReadContext context) {
             .isPresent();
   }
 
+  /** Says why only an operator may have an image replaced by a build; empty if any query may. */
+  public Optional<String> whyProtected(AssetOrBuilder asset) {
+    return wasRolledBackTo(asset)
+        ? Optional.of("the image was rolled back")
+        : Optional.of("the image was uploaded, not built").filter(_ -> !Standings.isBuilt(asset));
+  }
+
   /**
    * A request for a build, whose result ranks as if it had been uploaded at that moment.
    *
