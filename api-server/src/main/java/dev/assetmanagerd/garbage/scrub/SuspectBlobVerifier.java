@@ -4,7 +4,6 @@ import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.RegistrySparseDigests;
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.Threads;
@@ -80,7 +79,7 @@ public final class SuspectBlobVerifier {
 
   private void check(String location) throws IOException {
     List<Asset> assets = availableAt(location);
-    if (assets.stream().noneMatch(this::isInSave)) {
+    if (assets.isEmpty()) {
       return;
     }
     Optional<BlobStat> stat = store.stat(location);
@@ -118,10 +117,4 @@ public final class SuspectBlobVerifier {
             .toList());
   }
 
-  private boolean isInSave(Asset asset) {
-    return asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
-        || registry.<Boolean>readLocal(view ->
-            view.sets().holders(asset.getId(), MAX_ASSETS).stream()
-                .anyMatch(set -> view.saves().find(set).isPresent()));
   }
-}
