@@ -23,6 +23,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import picocli.CommandLine.ITypeConverter;
@@ -35,31 +36,23 @@ public final class OptionConverters {
   public static final class Durations implements ITypeConverter<Duration> {
     @Override
     public Duration convert(String text) {
-      try {
-        return DurationText.parse(text);
-      } catch (IllegalArgumentException e) {
-        throw refused(
-            text,
-            "is not a duration such as 500ms, 30s, 1h30m or 7d" + AmbiguousTextException.advice(e));
-      }
+      return readDuration(text, DurationText::parse);
     }
   }
 
-  /** How long data is kept. Months are common here, and minutes instead would delete it. */
+  /** How long data is kept. */
   public static final class Ages implements ITypeConverter<Duration> {
-    private static final Pattern MINUTES_OR_MONTHS = Pattern.compile("([0-9.]+)\\h*m\\h*");
-
     @Override
     public Duration convert(String text) {
-      Duration age = new Durations().convert(text);
-      Matcher ambiguous = MINUTES_OR_MONTHS.matcher(text.strip());
-      if (ambiguous.matches() && !age.isZero()) {
-        throw refused(
-            text,
-            "is ambiguous: write %smin for minutes, or %dd for months"
-                .formatted(ambiguous.group(1), age.multipliedBy(30).toMinutes()));
-      }
-      return age;
+      return readDuration(text, DurationText::parseAge);
+    }
+  }
+
+  private static Duration readDuration(String text, Function<String, Duration> parser) {
+    try {
+      return parser.apply(text);
+    } catch (IllegalArgumentException e) {
+      throw refused(text, "is not a duration such as 500ms, 30s, 1h30m or 7d" + AmbiguousTextException.advice(e));
     }
   }
 

@@ -11,6 +11,7 @@ import java.util.regex.Pattern;
 public final class DurationText {
   private static final Pattern PART =
       Pattern.compile("\\G([0-9]{1,9}(?:\\.[0-9]{1,9})?)\\h*([A-Za-z]+)\\h*");
+  private static final Pattern MINUTES_OR_MONTHS = Pattern.compile("([0-9.]+)\\h*m\\h*");
   private static final Duration LONGEST = Duration.ofDays(36_525);
 
   private DurationText() {}
@@ -45,6 +46,20 @@ public final class DurationText {
       throw new IllegalArgumentException();
     }
     return Duration.ofMillis(millis.longValue());
+  }
+
+  /**
+   * Like {@link #parse}, for how long data is kept. It refuses {@code 6m}, because months are common here, and minutes instead would delete the data.
+   */
+  public static Duration parseAge(String typed) {
+    Duration age = parse(typed);
+    Matcher ambiguous = MINUTES_OR_MONTHS.matcher(typed.strip());
+    if (ambiguous.matches() && !age.isZero()) {
+      throw new AmbiguousTextException(
+          "m may mean minutes or months; write %smin for minutes, or %dd for months"
+              .formatted(ambiguous.group(1), age.multipliedBy(30).toMinutes()));
+    }
+    return age;
   }
 
   private static Duration unit(String name) {

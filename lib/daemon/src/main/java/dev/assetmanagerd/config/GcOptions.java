@@ -16,7 +16,7 @@ public final class GcOptions {
           .help("How often the leader collects garbage.");
 
   public static final Option<Duration> GC_MAX_AGE =
-      ALL.add("GC_MAX_AGE", OptionTypes.DURATION, "168h")
+      ALL.add("GC_MAX_AGE", OptionTypes.AGE, "168h")
           .help(
               "An asset that nothing keeps becomes garbage when nobody has used it for this long, unless a retention rule sets another age. The directories of a silent host count for this long.");
 

@@ -210,6 +210,11 @@ final class OptionTypes {
           "a duration above zero such as 1500ms, 30s, 5m or 168h",
           text -> checked(DurationText.parse(text), duration -> !duration.isZero()));
 
+  /** How long data is kept. */
+  static final OptionType<Duration> AGE =
+      new OptionType<>("duration", "a duration above zero such as 30min, 168h or 90d",
+          text -> checked(DurationText.parseAge(text), duration -> !duration.isZero()));
+
   static final OptionType<Duration> DURATION_OR_ZERO =
       new OptionType<>(
           "duration", "a duration such as 0s, 1500ms, 5m or 168h", DurationText::parse);
