@@ -14,6 +14,7 @@ import dev.assetmanagerd.log.v1.SetRetentionRule;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.command.RetentionHandler;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.retention.RetentionPolicy;
 import dev.assetmanagerd.registry.sql.PageBytes;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -53,10 +54,13 @@ record RetentionService(RegistryAccess registry, GarbageOptions options, Clock c
         .ifPresent(scope::warn);
     RetentionPolicy before = policy();
     RetentionPreview preview = preview(rule.getName(), before, before.with(rule));
-    if (!request.getDryRun()) {
-      change(
-          scope,
-          Command.newBuilder().setSetRetentionRule(SetRetentionRule.newBuilder().setRule(rule)));
+    SetRetentionRule.Builder command = SetRetentionRule.newBuilder().setRule(rule);
+if (request.hasExpected() && registry.<Boolean>readLocal(view -> view.has(FormatFeature.EXPECTED_SETTINGS))) {
+      command.setExpected(request.getExpected());
+    }
+    // A repeated call has seen its own change.
+    scope.asksFor(request.toBuilder().clearExpected().build());
+    if (!request.getDryRun()) { change(scope, Command.newBuilder().setSetRetentionRule(command));
     }
     return SetRetentionRuleResponse.newBuilder().setRule(rule).setPreview(preview).build();
   }

@@ -13,10 +13,12 @@ import dev.assetmanagerd.quota.v1.DeleteQuotaRequest;
 import dev.assetmanagerd.quota.v1.DeleteQuotaResponse;
 import dev.assetmanagerd.quota.v1.Label;
 import dev.assetmanagerd.quota.v1.ListQuotasResponse;
+import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.quota.v1.SetQuotaRequest;
 import dev.assetmanagerd.quota.v1.SetQuotaResponse;
 import dev.assetmanagerd.quota.v1.Subject;
+import dev.assetmanagerd.registry.model.FormatFeature;
 
 /** Sets, deletes and lists quotas. */
 final class QuotaService {
@@ -43,6 +45,12 @@ final class QuotaService {
                     .setSubject(subject(request.getSubject()))
                     .setMaxBytes(limit("max_bytes", request.getMaxBytes()))
                     .setMaxAssets(limit("max_assets", request.getMaxAssets())));
+if (request.hasExpected() && registry.<Boolean>readLocal(view -> view.has(FormatFeature.EXPECTED_SETTINGS))) {
+      command.getSetQuotaBuilder().setExpected(Quota.newBuilder().setMaxBytes(request.getExpected().getMaxBytes()).setMaxAssets(request.getExpected().getMaxAssets()));
+    }
+    // A repeated call has seen its own change.
+    scope.asksFor(request.toBuilder().clearExpected().build());
+    
     Outcome outcome = registry.proposeAndWait(scope, scope.keyed(command), registry.deadline());
     return SetQuotaResponse.newBuilder().setQuota(outcome.getQuotaSet().getQuota()).build();
   }

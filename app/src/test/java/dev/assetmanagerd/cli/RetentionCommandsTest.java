@@ -7,10 +7,14 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class RetentionCommandsTest {
   private static final String SET =
@@ -55,6 +59,36 @@ class RetentionCommandsTest {
         .containsPattern("builds +rootfs +os=a,team=web +1 +service +24h");
     assertThat(cli.ok("retention set builds --replace --keep 3"))
         .containsPattern("builds +- +- +3 +- +GC_MAX_AGE");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "retention set r --keep 9, retention set r --label a=N, retention set r --label bN=1, retention list, a=N .* bN=1",
+    "quota set --caller c, quota set --caller c --max-bytes N, quota set --caller c --max-assets N, quota list, N B .* N"
+  })
+  void ofTwoConcurrentChangesEachIsKeptOrRefused(String create, String one, String other, String list, String both) {
+    cli.ok(create);
+    for (int round = 11; round < 21; round++) {
+      String number = Integer.toString(round);
+      List<String> changes = Stream.of(one, other).map(change -> change.replace("N", number)).toList();
+      var first = CompletableFuture.supplyAsync(() -> cli.run(changes.getFirst()));
+      List<CliRun> runs = List.of(cli.run(changes.getLast()), first.join()).reversed();
+      for (int i = 0; i < runs.size(); i++) {
+        if (runs.get(i).exitCode() != 0) {
+          assertThat(runs.get(i).err()).contains("meanwhile; try again");
+          cli.ok(changes.get(i));
+        }
+      }
+      assertThat(cli.ok(list + " -o wide")).containsPattern(both.replace("N", number).replace(" .* ", ".*"));
+    }
+  }
+
+  @Test
+  void changeCanBeRepeatedWithItsIdempotencyKey() {
+    for (String change : List.of("retention set r --keep 2", "quota set --caller c --max-assets 2")) {
+      String keyed = change + " --idempotency-key " + change.substring(0, 5);
+      assertThat(cli.ok(keyed)).isEqualTo(cli.ok(keyed));
+    }
   }
 
   @Test

@@ -170,9 +170,11 @@ public final class RetentionCommands {
               .putAllLabels(OptionConverters.Label.map(labels))
               .setPer(per)
               .setMaxAgeSeconds(positiveSeconds("--max-age", maxAge));
-      var rule =
-          (replace ? RetentionRule.getDefaultInstance() : present(client))
-              .toBuilder().mergeFrom(given.build());
+      var request = SetRetentionRuleRequest.newBuilder().setDryRun(dryRun);
+      if (!replace) {
+        request.setExpected(present(client));
+      }
+      var rule = request.getExpected().toBuilder().mergeFrom(given.build());
       Optional.ofNullable(type).ifPresent(rule::setType);
       Optional.ofNullable(keep).ifPresent(rule::setKeep);
       require(
@@ -181,7 +183,7 @@ public final class RetentionCommands {
           call(
               client,
               RetentionServiceGrpc.getSetRetentionRuleMethod(),
-              SetRetentionRuleRequest.newBuilder().setRule(rule).setDryRun(dryRun).build());
+              request.setRule(rule).build());
       if (dryRun) {
         return printPreview(response, response.getPreview());
       }

@@ -51,6 +51,11 @@ public final class ExpectedObjects {
         .build();
   }
 
+  /** Rejects a command whose field {@code expected} no longer describes a setting. */
+  static Outcome changedMeanwhile(String setting) {
+    return Rejections.rejected(Rule.RULE_CHANGED, "expected", "another call has changed " + setting + " meanwhile; try again");
+  }
+
   private static Outcome changed(String message) {
     return Rejections.rejected(Rule.RULE_CHANGED, "exact", message);
   }

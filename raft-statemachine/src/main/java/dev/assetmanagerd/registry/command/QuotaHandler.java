@@ -24,6 +24,7 @@ import dev.assetmanagerd.registry.table.quota.QuotaRow;
 import dev.assetmanagerd.registry.table.quota.QuotaRows;
 import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Sets and deletes quotas, and reserves quota for uploads. */
@@ -164,9 +165,13 @@ public record QuotaHandler(Transaction tx) {
     }
     QuotaRow.Key key = QuotaRow.Key.of(command.getSubject());
     QuotaRows rows = new QuotaRows(tx.sql);
-    if (rows.find(key).isPresent()) {
-      tx.sql.updateOne(
-          CHANGE,
+    Optional<QuotaRow> present = rows.find(key);
+    if (command.hasExpected()
+        && (command.getExpected().getMaxBytes() != present.map(QuotaRow::maxBytes).orElse(0L)
+            || command.getExpected().getMaxAssets() != present.map(QuotaRow::maxAssets).orElse(0L))) {
+      return ExpectedObjects.changedMeanwhile("the quota of " + key);
+    }
+    if (present.isPresent()) { tx.sql.updateOne( CHANGE,
           command.getMaxBytes(),
           command.getMaxAssets(),
           key.kind(),

@@ -19,6 +19,7 @@ import dev.assetmanagerd.registry.table.DirectoryRows;
 import dev.assetmanagerd.registry.table.KernelDates;
 import dev.assetmanagerd.registry.table.RetentionRuleRows;
 import dev.assetmanagerd.registry.transaction.Transaction;
+import dev.assetmanagerd.retention.v1.RetentionRule;
 import java.util.List;
 
 /** Sets and deletes retention rules, and records the directories of hosts. */
@@ -58,7 +59,12 @@ public record RetentionHandler(Transaction tx) {
 
   Outcome set(SetRetentionRule command) {
     RetentionRuleRows rows = new RetentionRuleRows(tx);
-    if (rows.countExcept(command.getRule().getName()) >= RetentionPolicy.RULES_MAX) {
+    String name = command.getRule().getName();
+    RetentionRule present = rows.all().stream().filter(rule -> rule.getName().equals(name)).findFirst().orElse(RetentionRule.getDefaultInstance());
+    if (command.hasExpected() && !command.getExpected().equals(present)) {
+      return ExpectedObjects.changedMeanwhile("the retention rule \"" + name + '"');
+    }
+    if (rows.countExcept(name) >= RetentionPolicy.RULES_MAX) {
       return Rejections.rejected(
           Rule.RULE_TOO_MANY_RETENTION_RULES,
           "rule",

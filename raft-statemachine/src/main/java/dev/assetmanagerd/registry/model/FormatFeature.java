@@ -187,6 +187,8 @@ public enum FormatFeature {
 
   /** A scope does not own a built image only because its tenant has asked for it first. */
   SHARED_BUILDS(13),
+  /** A change of a quota or a retention rule can name the state that its caller has seen. */
+  EXPECTED_SETTINGS(13),
   /**
    * An image that exists can be built again, and a build keeps a request key that builderd has not
    * answered.
