@@ -86,7 +86,7 @@ final class GarbageExplanation {
     boolean collectable = response.getReasonsCount() == 0;
     if (collectable) {
       response.addReasons(collectable(asset, policy, now));
-      if (view.recoveryRecords().unswept().isPresent()) {
+      if (view.blobs().holders().isOnHold(asset)) {
         response.addReasons(reason(Kind.KIND_ON_HOLD, StoreOwnership.HOLD));
       }
     }

@@ -133,11 +133,7 @@ public final class GarbageFeature {
       node.leaderJob("snapshot-collector", JobSchedule.every(REAPER_INTERVAL))
           .start(asOwner.apply(collection::deleteExpiredSaves));
       node.leaderJob("asset-collector", JobSchedule.spread(options.interval()))
-          .start(term -> {
-            if (gate.rights().mayCollectImages()) {
-              collection.runOnSchedule(term);
-            }
-          });
+          .start(asOwner.apply(collection::runOnSchedule));
       node.leaderJob("asset-sweeper", JobSchedule.spread(options.sweepInterval()))
           .start(asOwner.apply(sweep::runOnSchedule));
       node.leaderJob("upload-sweeper", JobSchedule.spread(PART_SWEEP_INTERVAL))

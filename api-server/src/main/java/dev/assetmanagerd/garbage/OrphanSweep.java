@@ -210,7 +210,7 @@ final class OrphanSweep {
     reconciler.reconcileAll(plan.dryRun(), found.orphans()::remove).requireReadable();
     if (plan.asked() && isRecoveryYoungerThan(plan.minAge())) {
       report.warn(
-          "no blob is deleted within %s of a recovery, because the records of saves may still be arriving from a replica. So the hold stays, and no image is collected on schedule. Run gc sweep again later, or use --min-age 1s if the store is complete"
+          "no blob is deleted within %s of a recovery, because the records of saves may still be arriving from a replica. So the hold stays, and no older image is collected on schedule. Run gc sweep again later, or use --min-age 1s if the store is complete"
               .formatted(DurationFormatter.text(plan.minAge().toSeconds())));
       if (!plan.dryRun()) {
         return;
@@ -262,7 +262,7 @@ final class OrphanSweep {
       ownership.keepOrphans(false);
     }
     if (ownership.keepsOrphans()) {
-      report.warn("the hold stays, and no image is collected on schedule; run gc sweep again");
+      report.warn("the hold stays, and no older image is collected on schedule; run gc sweep again");
     } else {
       report.liftedHold();
     }

@@ -44,7 +44,7 @@ public final class StoreOwnership {
 
   /** What operators must know while the cluster {@linkplain #keepsOrphans() keeps orphans}. */
   public static final String HOLD =
-      "since a recovery, no image is collected on schedule; to lift this hold, check \"gc sweep --dry-run --min-age 1s\" for images that you need, and then run \"gc sweep\"";
+      "since a recovery, no older image is collected on schedule; to lift this hold, check \"gc sweep --dry-run --min-age 1s\" for images that you need, and then run \"gc sweep\"";
 
   private static final Duration HINT_INTERVAL = Duration.ofMillis(250);
 

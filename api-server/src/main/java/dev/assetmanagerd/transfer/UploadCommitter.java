@@ -18,6 +18,7 @@ import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.storage.blob.Sha256;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.io.IOException;
@@ -201,6 +202,7 @@ public final class UploadCommitter {
   private final class Pending {
     private final Blob blob;
     private String storedAt = "";
+ private boolean isNew;
 
     Pending(Blob blob) {
       this.blob = blob;
@@ -217,7 +219,8 @@ public final class UploadCommitter {
       boolean done =
           location.equals(storedAt) && placement.isThere(location, blob.bytes().sizeBytes());
       if (!done && !placement.isIntactManifest(blob.asset(), reserved)) {
-        placement.put(blob.bytes(), location);
+        isNew = isNewDuringHold(location);
+ placement.put(blob.bytes(), location);
         storedAt = location;
       }
       failPoints.hit(FailPoint.UPLOAD_AFTER_PUT);
@@ -225,7 +228,15 @@ public final class UploadCommitter {
           .setStoreId(store.id())
           .setAsset(store.record(blob.asset()).toBuilder().setLocation(location))
           .setReservationId(reserved.getReservationId())
-          .setSparseDigest(blob.bytes().sparseDigest());
+          .setSparseDigest(blob.bytes().sparseDigest())
+          .setNewBlob(isNew && location.equals(storedAt));
+    }
+
+    /** The registry knows by itself that a unique location is new. */
+    private boolean isNewDuringHold(String location) throws IOException {
+      return !Sha256.isUniqueLocation(location)
+          && registry.<Boolean>readLocal(view -> view.blobs().holders().recordsNewBlobs())
+          && placement.isFree(location);
     }
   }
 }

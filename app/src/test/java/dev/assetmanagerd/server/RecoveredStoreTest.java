@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class RecoveredStoreTest extends VmFixture {
   @Override
   void configureNode() {
-    node.set("GC_SWEEP_INTERVAL", "1s").set("GC_ORPHAN_AGE", "1s");
+    node.set("GC_SWEEP_INTERVAL", "1s").set("GC_ORPHAN_AGE", "1s").set("UNDELETE_WINDOW", "0s");
   }
 
   private double refusedSweeps() throws Exception {
@@ -30,6 +30,8 @@ class RecoveredStoreTest extends VmFixture {
     node.run("vm", "create", "web", "--from=web.set");
     upload("unused", 1234);
     Path blob = blob(asset("unused"));
+ upload("shared", 2345);
+ Path shared = blob(asset("shared"));
     node.stop();
     DurableFiles.deleteRecursively(directory.resolve("node/data"));
     node.start();
@@ -42,7 +44,22 @@ class RecoveredStoreTest extends VmFixture {
     assertThat(blob).exists();
     Path later = Files.writeString(directory.resolve("later"), "uploaded after the recovery");
     node.run("asset", "upload", later.toString(), "--id=later", "--type=initrd");
-    assertThat(node.run("gc", "explain", "later", "--max-age=0s")).contains("lift this hold");
+    assertThat(node.run("gc", "explain", "later", "--max-age=0s")).doesNotContain("lift this hold");
+    // A lost asset had these bytes, so they are older than the hold.
+    Path same = Files.copy(shared, directory.resolve("same"));
+    node.run("asset", "upload", same.toString(), "--id=same", "--type=initrd");
+    assertThat(node.run("gc", "explain", "same", "--max-age=0s")).contains("lift this hold");
+
+    Path laterBlob = blob(asset("later"));
+    node.run("retention", "set", "short", "--type=initrd", "--max-age=1s");
+    servers.advance(Duration.ofSeconds(5));
+    soon(() -> {
+      node.runNow("asset-collector");
+      assertThat(laterBlob).doesNotExist();
+    });
+    assertThat(node.run("asset", "list", "--type=initrd", "-o", "name")).contains("same");
+    assertThat(shared).exists();
+    node.run("retention", "delete", "short");
     assertThat(node.run("cluster", "status", "-o", "json")).contains("lift this hold");
 
     // The hold does not wait for a blob that is younger than itself.

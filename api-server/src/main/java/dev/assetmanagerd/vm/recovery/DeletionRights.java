@@ -19,14 +19,6 @@ public record DeletionRights(boolean current, boolean keepsOrphans, boolean coll
     return current;
   }
 
-  /**
-   * Whether unused images may be collected on schedule. A registry that was restored or rolled back
-   * has lost their later leases and uses.
-   */
-  public boolean mayCollectImages() {
-    return current && !keepsOrphans;
-  }
-
   /** Recovery records protect the saves of VMs, so a short rollback does not endanger them. */
   public boolean mayPurgeEarlierSaves() {
     return current && !keepsOrphans;

@@ -148,6 +148,7 @@ record AssetHandler(Transaction tx) {
   void addFiles(List<RegisterAsset> files) {
     for (RegisterAsset file : files) {
       Asset asset = AssetFields.stamped(file.getAsset(), tx);
+ tx.holders().recordIfNew(file);
       insertUnindexed(asset);
       tx.deleted().removeReplacedBy(asset);
       tx.quotas().added(asset, tx.caller());
@@ -323,8 +324,8 @@ record AssetHandler(Transaction tx) {
     Asset asset =
         AssetFields.stamped(
             wanted.toBuilder().setCreatedAt(earlierDate.orElse(wanted.getCreatedAt())).build(), tx);
-    insert(asset);
-    new StandingChanges(tx).arrive(asset, command, earlierDate.isPresent());
+    tx.holders().recordIfNew(command);
+ insert(asset); new StandingChanges(tx).arrive(asset, command, earlierDate.isPresent());
     tx.deleted().removeReplacedBy(asset);
     tx.quotas().added(asset, caller);
     return registered(asset, false);

@@ -189,6 +189,8 @@ public enum FormatFeature {
   SHARED_BUILDS(13),
   /** A change of a quota or a retention rule can name the state that its caller has seen. */
   EXPECTED_SETTINGS(13),
+  /** The hold of a recovery leaves out the blobs that were first stored after it began. */
+  BLOBS_AFTER_HOLD(13),
   /**
    * An image that exists can be built again, and a build keeps a request key that builderd has not
    * answered.
