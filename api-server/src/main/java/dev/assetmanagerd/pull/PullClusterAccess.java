@@ -11,7 +11,6 @@ import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
-import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
@@ -159,7 +158,7 @@ record PullClusterAccess(
           Command.newBuilder()
               .setMoveChannel(
                   built.getWarmMove().toBuilder()
-                      .setName(built.getChannel())
+                      .setName(built.getChannel()).setPulled(registry.<Boolean>readLocal(view -> view.has(FormatFeature.IMAGE_NAMES)))
                       .setAssetId(asset.getId())
                       .setNote(Note.newBuilder().setReason("pulled")));
       unused = registry.proposeInTerm(term, origin == null ? move : move.setOrigin(origin));
@@ -211,17 +210,11 @@ record PullClusterAccess(
     return isChannelAt(asset.getId()) ? built.clearChannel() : built;
   }
 
-  /**
-   * Pulls run on schedules, and the source usually still has the bad image. Its asset may have been
-   * deleted, so the content counts.
-   */
+  /** Refuses early what the command would refuse, and also below the format level at which it does. */
   private void refuseIfRolledBack(String checksum) {
-    Optional<Move> rollback =
-        registry.readLocal(view -> view.channels().rollbackFrom(request.getChannel(), checksum));
-    if (rollback.isPresent()) {
-      throw ApiErrors.failedPrecondition(
-          "channel: revision %d has rolled %s back from this image, and a pull does not undo a rollback. To release the image again, pull it without a channel, and run \"assetmanagerd channel move\""
-              .formatted(rollback.get().getRevision(), ApiErrors.quoted(request.getChannel())));
+    Optional<String> refusal = registry.readLocal(view -> view.channels().whyNoPull(request.getChannel(), checksum));
+    if (refusal.isPresent()) {
+      throw ApiErrors.failedPrecondition("channel: " + refusal.get());
     }
   }
 

@@ -165,7 +165,7 @@ record AssetHandler(Transaction tx) {
     }
     String channel = command.getBuilt().getChannel();
     MoveChannel.Builder move =
-        command.getBuilt().getWarmMove().toBuilder().setName(channel).clearExpectedRevision();
+        command.getBuilt().getWarmMove().toBuilder().setName(channel).clearExpectedRevision().setPulled(command.getArrival().getPulled());
     Outcome unfit =
         channel.isEmpty()
             ? null

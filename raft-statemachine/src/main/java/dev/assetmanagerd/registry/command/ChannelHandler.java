@@ -156,8 +156,7 @@ public record ChannelHandler(Transaction tx) {
     if (unfit != null) {
       return unfit;
     }
-    Outcome foreign =
-        otherArchitecture(command.getName(), target.get(), tx.standings().of(target.get()));
+    Outcome foreign = unwanted(command, target.get(), tx.standings().of(target.get()));
     if (foreign != null) {
       return foreign;
     }
@@ -197,7 +196,7 @@ public record ChannelHandler(Transaction tx) {
    */
   @Nullable Outcome refusal(MoveChannel move, Asset asset, Standing standing) {
     String name = move.getName();
-    Outcome foreign = otherArchitecture(name, asset, standing);
+    Outcome foreign = unwanted(move, asset, standing);
     if (foreign != null) {
       return foreign;
     }
@@ -242,6 +241,12 @@ public record ChannelHandler(Transaction tx) {
             "asset_id",
             "the asset \"%s\" is %s, and the channel \"%s\" is for %s"
                 .formatted(target.getId(), target.getType(), name, AssetType.forNumber(type)));
+  }
+
+  /** Rejects a kernel of another architecture, and a pull that would undo a rollback. */
+  private @Nullable Outcome unwanted(MoveChannel move, AssetOrBuilder asset, Standing standing) {
+    Optional<String> undone = move.getPulled() ? tx.channels().whyNoPull(move.getName(), asset.getChecksum()) : Optional.empty();
+    return undone.isPresent() ? Rejections.rejected(Rule.RULE_WRONG_TARGET, "channel", undone.get()) : otherArchitecture(move.getName(), asset, standing);
   }
 
   /** Such a move would leave the hosts of the channel with whichever kernel is the newest. */
