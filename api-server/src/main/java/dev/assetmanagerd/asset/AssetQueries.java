@@ -143,9 +143,11 @@ public final class AssetQueries {
     Optional<String> refusal =
         request.scope().isScoped()
             ? Optional.of("a caller with a scope cannot start builds")
-            : view.context().imageNames().whyProtected(found.page().assets().getFirst())
-        .map(why -> why + "; an operator can run \"assetmanagerd image rebuild\"")
-        .or(() -> builds.whyNoRebuild(view, wanted.get()));
+            : view.context()
+                .imageNames()
+                .whyProtected(found.page().assets().getFirst())
+                .map(why -> why + "; an operator can run \"assetmanagerd image rebuild\"")
+                .or(() -> builds.whyNoRebuild(view, wanted.get()));
     refusal.ifPresent(why -> request.scope().warn("force_rebuild is ignored: " + why));
     // The former image may have the suggested id.
     RequestBuild rebuild =

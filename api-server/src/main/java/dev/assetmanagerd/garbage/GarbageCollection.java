@@ -187,7 +187,7 @@ final class GarbageCollection {
     int assets = 0;
     long bytes = 0;
     var search = new GarbageSearch(GarbageSearch.policy(options), clock, batch);
- search.obeyHold();
+    search.obeyHold();
     while (!search.hasEnded() && leader.holds(term)) {
       for (GarbageSearch.Batch found : nextPage(search, PageBytes.MAX)) {
         DeletionMarked marked =

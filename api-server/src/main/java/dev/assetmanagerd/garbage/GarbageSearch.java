@@ -44,7 +44,7 @@ final class GarbageSearch {
   private Set<ExactAsset> only = Set.of();
   private @Nullable Asset after;
   private boolean ended;
- private boolean obeysHold;
+  private boolean obeysHold;
 
   GarbageSearch(Function<RegistryView, RetentionPolicy> policy, Clock clock, int pageSize) {
     this.policy = policy;
@@ -71,11 +71,11 @@ final class GarbageSearch {
   }
 
   /** Skips the assets that the hold of a recovery covers. A requested collection does not. */
- void obeyHold() {
- obeysHold = true;
-}
+  void obeyHold() {
+    obeysHold = true;
+  }
 
-/** A command that deletes a batch. After {@link #limitTo}, it expects exactly those assets. */
+  /** A command that deletes a batch. After {@link #limitTo}, it expects exactly those assets. */
   Command.Builder commandFor(Batch batch) {
     Command.Builder command = Command.newBuilder().setMarkDeleting(batch.deletion());
     return only.isEmpty()
@@ -111,7 +111,8 @@ final class GarbageSearch {
     int bytes = 0;
     for (Asset asset : idle) {
       if ((only.isEmpty() || only.contains(ExpectedObjects.exact(asset)))
-          && !(obeysHold && view.blobs().holders().isOnHold(asset)) && keepers.of(asset, now).findFirst().isEmpty()) {
+          && !(obeysHold && view.blobs().holders().isOnHold(asset))
+          && keepers.of(asset, now).findFirst().isEmpty()) {
         bytes += bytesWithFiles(view, asset);
         newerIds.addAll(keepers.newerIds(asset));
         if (!byAge.isEmpty() && (bytes > maxBytes || newerIds.size() > NEWER_IDS_MAX)) {

@@ -262,7 +262,8 @@ final class OrphanSweep {
       ownership.keepOrphans(false);
     }
     if (ownership.keepsOrphans()) {
-      report.warn("the hold stays, and no older image is collected on schedule; run gc sweep again");
+      report.warn(
+          "the hold stays, and no older image is collected on schedule; run gc sweep again");
     } else {
       report.liftedHold();
     }

@@ -55,12 +55,14 @@ record RetentionService(RegistryAccess registry, GarbageOptions options, Clock c
     RetentionPolicy before = policy();
     RetentionPreview preview = preview(rule.getName(), before, before.with(rule));
     SetRetentionRule.Builder command = SetRetentionRule.newBuilder().setRule(rule);
-if (request.hasExpected() && registry.<Boolean>readLocal(view -> view.has(FormatFeature.EXPECTED_SETTINGS))) {
+    if (request.hasExpected()
+        && registry.<Boolean>readLocal(view -> view.has(FormatFeature.EXPECTED_SETTINGS))) {
       command.setExpected(request.getExpected());
     }
     // A repeated call has seen its own change.
     scope.asksFor(request.toBuilder().clearExpected().build());
-    if (!request.getDryRun()) { change(scope, Command.newBuilder().setSetRetentionRule(command));
+    if (!request.getDryRun()) {
+      change(scope, Command.newBuilder().setSetRetentionRule(command));
     }
     return SetRetentionRuleResponse.newBuilder().setRule(rule).setPreview(preview).build();
   }

@@ -83,8 +83,8 @@ record ScopedResponses(RegistryAccess registry, AccessScope scope) {
   }
 
   private boolean showsLeases(Asset asset) {
- return scope.owns(asset) && !scope.isOnlyFirstUserOf(asset);
-}
+    return scope.owns(asset) && !scope.isOnlyFirstUserOf(asset);
+  }
 
   private Message changes(RegistryView view, WatchAssetsResponse watch) {
     return watch.toBuilder()

@@ -158,7 +158,9 @@ record PullClusterAccess(
           Command.newBuilder()
               .setMoveChannel(
                   built.getWarmMove().toBuilder()
-                      .setName(built.getChannel()).setPulled(registry.<Boolean>readLocal(view -> view.has(FormatFeature.IMAGE_NAMES)))
+                      .setName(built.getChannel())
+                      .setPulled(
+                          registry.<Boolean>readLocal(view -> view.has(FormatFeature.IMAGE_NAMES)))
                       .setAssetId(asset.getId())
                       .setNote(Note.newBuilder().setReason("pulled")));
       unused = registry.proposeInTerm(term, origin == null ? move : move.setOrigin(origin));
@@ -210,9 +212,12 @@ record PullClusterAccess(
     return isChannelAt(asset.getId()) ? built.clearChannel() : built;
   }
 
-  /** Refuses early what the command would refuse, and also below the format level at which it does. */
+  /**
+   * Refuses early what the command would refuse, and also below the format level at which it does.
+   */
   private void refuseIfRolledBack(String checksum) {
-    Optional<String> refusal = registry.readLocal(view -> view.channels().whyNoPull(request.getChannel(), checksum));
+    Optional<String> refusal =
+        registry.readLocal(view -> view.channels().whyNoPull(request.getChannel(), checksum));
     if (refusal.isPresent()) {
       throw ApiErrors.failedPrecondition("channel: " + refusal.get());
     }

@@ -137,10 +137,10 @@ public final class BlobPlacement {
   }
 
   boolean isFree(String location) throws IOException {
- return blobs.stat(location).isEmpty();
-}
+    return blobs.stat(location).isEmpty();
+  }
 
- boolean isThere(String location, long sizeBytes) throws IOException {
+  boolean isThere(String location, long sizeBytes) throws IOException {
     Optional<BlobStat> stat = blobs.stat(location);
     return stat.isPresent() && stat.get().sizeBytes() == sizeBytes;
   }

@@ -45,12 +45,18 @@ final class QuotaService {
                     .setSubject(subject(request.getSubject()))
                     .setMaxBytes(limit("max_bytes", request.getMaxBytes()))
                     .setMaxAssets(limit("max_assets", request.getMaxAssets())));
-if (request.hasExpected() && registry.<Boolean>readLocal(view -> view.has(FormatFeature.EXPECTED_SETTINGS))) {
-      command.getSetQuotaBuilder().setExpected(Quota.newBuilder().setMaxBytes(request.getExpected().getMaxBytes()).setMaxAssets(request.getExpected().getMaxAssets()));
+    if (request.hasExpected()
+        && registry.<Boolean>readLocal(view -> view.has(FormatFeature.EXPECTED_SETTINGS))) {
+      command
+          .getSetQuotaBuilder()
+          .setExpected(
+              Quota.newBuilder()
+                  .setMaxBytes(request.getExpected().getMaxBytes())
+                  .setMaxAssets(request.getExpected().getMaxAssets()));
     }
     // A repeated call has seen its own change.
     scope.asksFor(request.toBuilder().clearExpected().build());
-    
+
     Outcome outcome = registry.proposeAndWait(scope, scope.keyed(command), registry.deadline());
     return SetQuotaResponse.newBuilder().setQuota(outcome.getQuotaSet().getQuota()).build();
   }

@@ -202,7 +202,7 @@ public final class UploadCommitter {
   private final class Pending {
     private final Blob blob;
     private String storedAt = "";
- private boolean isNew;
+    private boolean isNew;
 
     Pending(Blob blob) {
       this.blob = blob;
@@ -220,7 +220,7 @@ public final class UploadCommitter {
           location.equals(storedAt) && placement.isThere(location, blob.bytes().sizeBytes());
       if (!done && !placement.isIntactManifest(blob.asset(), reserved)) {
         isNew = isNewDuringHold(location);
- placement.put(blob.bytes(), location);
+        placement.put(blob.bytes(), location);
         storedAt = location;
       }
       failPoints.hit(FailPoint.UPLOAD_AFTER_PUT);

@@ -255,7 +255,8 @@ class BuilderdUploadsTest {
 
   @Test
   void forcedQueryDoesNotReplaceAnImageThatAnOperatorHasUploaded() {
-    Asset uploaded = service.upload(result("").clearId().setCreatedBy("ops").removeLabels("build_id"), BYTES);
+    Asset uploaded =
+        service.upload(result("").clearId().setCreatedBy("ops").removeLabels("build_id"), BYTES);
 
     QueryAssetsResponse response = force();
 

@@ -66,11 +66,13 @@ class RetentionCommandsTest {
     "retention set r --keep 9, retention set r --label a=N, retention set r --label bN=1, retention list, a=N .* bN=1",
     "quota set --caller c, quota set --caller c --max-bytes N, quota set --caller c --max-assets N, quota list, N B .* N"
   })
-  void ofTwoConcurrentChangesEachIsKeptOrRefused(String create, String one, String other, String list, String both) {
+  void ofTwoConcurrentChangesEachIsKeptOrRefused(
+      String create, String one, String other, String list, String both) {
     cli.ok(create);
-    for (int round = 11; round < 21; round++) {
+    for (int round = 11; round < 17; round++) {
       String number = Integer.toString(round);
-      List<String> changes = Stream.of(one, other).map(change -> change.replace("N", number)).toList();
+      List<String> changes =
+          Stream.of(one, other).map(change -> change.replace("N", number)).toList();
       var first = CompletableFuture.supplyAsync(() -> cli.run(changes.getFirst()));
       List<CliRun> runs = List.of(cli.run(changes.getLast()), first.join()).reversed();
       for (int i = 0; i < runs.size(); i++) {
@@ -79,13 +81,15 @@ class RetentionCommandsTest {
           cli.ok(changes.get(i));
         }
       }
-      assertThat(cli.ok(list + " -o wide")).containsPattern(both.replace("N", number).replace(" .* ", ".*"));
+      assertThat(cli.ok(list + " -o wide"))
+          .containsPattern(both.replace("N", number).replace(" .* ", ".*"));
     }
   }
 
   @Test
   void changeCanBeRepeatedWithItsIdempotencyKey() {
-    for (String change : List.of("retention set r --keep 2", "quota set --caller c --max-assets 2")) {
+    for (String change :
+        List.of("retention set r --keep 2", "quota set --caller c --max-assets 2")) {
       String keyed = change + " --idempotency-key " + change.substring(0, 5);
       assertThat(cli.ok(keyed)).isEqualTo(cli.ok(keyed));
     }

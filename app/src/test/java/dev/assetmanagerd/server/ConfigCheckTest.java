@@ -70,8 +70,8 @@ class ConfigCheckTest {
     "ADDRESS=[0:0::1], ADDRESS=::1",
     "GC_ENABLED=Off, GC_ENABLED=false",
     "GC_MAX_AGE=6m, write 6min for minutes",
- "GC_MAX_AGE=6min, GC_MAX_AGE=6m",
- "GC_MAX_AGE=30, the duration needs a unit"
+    "GC_MAX_AGE=6min, GC_MAX_AGE=6m",
+    "GC_MAX_AGE=30, the duration needs a unit"
   })
   void variablesAreReadLikeOptions(String typed, String printed) throws IOException {
     assertThat(run("print", PREFIX + typed).text()).contains(printed);

@@ -3,7 +3,6 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import dev.assetmanagerd.api.v1.AssetStatus;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -16,16 +15,17 @@ class LostImagesTest extends VmFixture {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void firstCallThatMissesTheBytesMarksTheImage(boolean removed) throws Exception {
-    upload("lost", 1234);
-    Path blob = blob(asset("lost"));
+    String id = removed ? "removed" : "changed";
+    upload(id, 1234);
+    Path blob = blob(asset(id));
     Files.delete(blob);
     if (!removed) {
       Files.write(blob, new byte[1234]);
     }
 
-    String target = "--to=" + directory.resolve("copy");
-    assertThat(catchThrowable(() -> node.run("asset", "download", "lost", target))).isNotNull();
+    String target = "--to=" + directory.resolve(id + ".copy");
+    assertThat(catchThrowable(() -> node.run("asset", "download", id, target))).isNotNull();
 
-    soon(() -> assertThat(asset("lost").getStatus()).isEqualTo(AssetStatus.ASSET_STATUS_ERROR));
+    soon(() -> assertThat(asset(id).toString()).contains("ASSET_STATUS_ERROR"));
   }
 }

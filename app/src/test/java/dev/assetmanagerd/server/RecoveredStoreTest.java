@@ -30,8 +30,8 @@ class RecoveredStoreTest extends VmFixture {
     node.run("vm", "create", "web", "--from=web.set");
     upload("unused", 1234);
     Path blob = blob(asset("unused"));
- upload("shared", 2345);
- Path shared = blob(asset("shared"));
+    upload("shared", 2345);
+    Path shared = blob(asset("shared"));
     node.stop();
     DurableFiles.deleteRecursively(directory.resolve("node/data"));
     node.start();

@@ -31,14 +31,22 @@ class ScopesTest {
   private static final String LOGIN = "dTpw"; // u:p
   private static final Map<String, String> TOKENS =
       Map.of(
-          "root", "--role operator",
-          "web", "--role producer --label team=web --channel web/*",
-          "api", "--role producer --label team=api --channel api/*",
-          "admin", "--role operator --label team=web --channel web/*",
-          "images", "--role producer --label team=web --type rootfs",
-          "prod", "--role reader --label team=web --label env=prod",
-          "tenant", "--role operator --label tenant_id=first",
- "mover", "--role operator --channel any/stable");
+          "root",
+          "--role operator",
+          "web",
+          "--role producer --label team=web --channel web/*",
+          "api",
+          "--role producer --label team=api --channel api/*",
+          "admin",
+          "--role operator --label team=web --channel web/*",
+          "images",
+          "--role producer --label team=web --type rootfs",
+          "prod",
+          "--role reader --label team=web --label env=prod",
+          "tenant",
+          "--role operator --label tenant_id=first",
+          "mover",
+          "--role operator --channel any/stable");
 
   @RegisterExtension final Servers servers = new Servers();
 

@@ -40,7 +40,8 @@ public record AccessScope(Scope message) {
       ImmutableList.of("build_id", "docker_image");
 
   /** A built image gets these labels from the caller that has started its build. */
-  private static final ImmutableList<String> KEYS_OF_TENANTS = ImmutableList.of("tenant_id", "customer_id");
+  private static final ImmutableList<String> KEYS_OF_TENANTS =
+      ImmutableList.of("tenant_id", "customer_id");
 
   public Map<String, String> labels() {
     return message.getLabelsMap();
@@ -106,7 +107,8 @@ public record AccessScope(Scope message) {
   }
 
   /**
-   * Whether the asset is a built image that has this scope's labels only because its tenant has asked for it first. The VMs of all tenants boot it.
+   * Whether the asset is a built image that has this scope's labels only because its tenant has
+   * asked for it first. The VMs of all tenants boot it.
    */
   public boolean isOnlyFirstUserOf(AssetOrBuilder asset) {
     return KEYS_OF_TENANTS.containsAll(labels().keySet())

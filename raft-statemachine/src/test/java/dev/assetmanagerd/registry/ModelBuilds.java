@@ -92,7 +92,11 @@ final class ModelBuilds {
       return Model.no(Rule.RULE_INVALID, "timeout_millis");
     }
     Asset.Builder found = find(c.getTypeValue(), c.getSelectorMap(), "").orElse(null);
-    if (found != null && !c.getByOperator() && (!c.getRebuild() || model.names.isRestored(found) || !(found.containsLabels("build_id") || found.getCreatedBy().equals("builderd")))) {
+    if (found != null
+        && !c.getByOperator()
+        && (!c.getRebuild()
+            || model.names.isRestored(found)
+            || !(found.containsLabels("build_id") || found.getCreatedBy().equals("builderd")))) {
       return "asset " + found.getId();
     }
     Build before = builds.get(c.getKey());

@@ -13,18 +13,30 @@ import org.junit.jupiter.api.io.TempDir;
 /** A rollback that reaches the log just before the result of a pull still holds. */
 class PullAfterRollbackTest {
   private static final String CHANNEL = "os/stable";
-  private static final Asset BAD = Commands.asset("bad").toBuilder().setChecksum("b".repeat(64)).build();
+  private static final Asset BAD =
+      Commands.asset("bad").toBuilder().setChecksum("b".repeat(64)).build();
 
   private static Command move(String assetId, boolean pulled) {
-    return Command.newBuilder().setMoveChannel(MoveChannel.newBuilder().setName(CHANNEL).setAssetId(assetId).setPulled(pulled)).build();
+    return Command.newBuilder()
+        .setMoveChannel(
+            MoveChannel.newBuilder().setName(CHANNEL).setAssetId(assetId).setPulled(pulled))
+        .build();
   }
 
   @Test
   void neitherAReusedNorANewAssetOfAPullUndoesIt(@TempDir Path directory) {
     try (var registry = new TestRegistry(directory.resolve("registry.db"))) {
-      registry.apply(Commands.raiseFormatLevel(13), Commands.register("good"), Commands.register(BAD), move("good", false), move("bad", true),
-          Command.newBuilder().setRollBackChannel(RollBackChannel.newBuilder().setName(CHANNEL)).build());
-      Command.Builder pulled = Commands.register(BAD.toBuilder().setId("again").build()).toBuilder();
+      registry.apply(
+          Commands.raiseFormatLevel(13),
+          Commands.register("good"),
+          Commands.register(BAD),
+          move("good", false),
+          move("bad", true),
+          Command.newBuilder()
+              .setRollBackChannel(RollBackChannel.newBuilder().setName(CHANNEL))
+              .build());
+      Command.Builder pulled =
+          Commands.register(BAD.toBuilder().setId("again").build()).toBuilder();
       pulled.getRegisterAssetBuilder().getBuiltBuilder().setChannel(CHANNEL);
       pulled.getRegisterAssetBuilder().getArrivalBuilder().setPulled(true);
 

@@ -26,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks a blob of a snapshot as soon as a fetch of it has failed. Until the registry knows of the
- * damage, pauses build on the blob, and hosts may evict the last good copy.
+ * Checks a blob as soon as a read of it has failed. Until the registry knows of the damage, VMs of
+ * that image fail to start, saves build on the blob, and hosts may evict the last good copy.
  *
  * <p>Any node does this, so it leaves the store as it is. If this node reads wrong bytes, the next
  * sweep makes the assets available again. Thread-safe.
@@ -116,5 +116,4 @@ public final class SuspectBlobVerifier {
                     && !asset.getChecksum().isEmpty())
             .toList());
   }
-
-  }
+}

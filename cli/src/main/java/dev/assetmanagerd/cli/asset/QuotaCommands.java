@@ -142,7 +142,9 @@ public final class QuotaCommands {
               .orElse(Quota.getDefaultInstance());
       var request =
           SetQuotaRequest.newBuilder()
-              .setSubject(subject.message()).setExpected(present).setMaxBytes(Objects.requireNonNullElse(maxBytes, present.getMaxBytes()))
+              .setSubject(subject.message())
+              .setExpected(present)
+              .setMaxBytes(Objects.requireNonNullElse(maxBytes, present.getMaxBytes()))
               .setMaxAssets(Objects.requireNonNullElse(maxAssets, present.getMaxAssets()))
               .build();
       var response = change(client, QuotaServiceGrpc.getSetQuotaMethod(), request);

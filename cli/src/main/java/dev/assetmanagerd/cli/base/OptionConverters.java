@@ -52,7 +52,9 @@ public final class OptionConverters {
     try {
       return parser.apply(text);
     } catch (IllegalArgumentException e) {
-      throw refused(text, "is not a duration such as 500ms, 30s, 1h30m or 7d" + AmbiguousTextException.advice(e));
+      throw refused(
+          text,
+          "is not a duration such as 500ms, 30s, 1h30m or 7d" + AmbiguousTextException.advice(e));
     }
   }
 

@@ -73,7 +73,7 @@ public final class VmCommands {
 
     @Option(
         names = "--ttl",
- converter = OptionConverters.Ages.class,
+        converter = OptionConverters.Ages.class,
         paramLabel = "DURATION",
         description =
             "Deletes the VM once it has had no owner for this long. 0s means never, which is the default for a new VM.")

@@ -49,7 +49,8 @@ public final class DurationText {
   }
 
   /**
-   * Like {@link #parse}, for how long data is kept. It refuses {@code 6m}, because months are common here, and minutes instead would delete the data.
+   * Like {@link #parse}, for how long data is kept. It refuses {@code 6m}, because months are
+   * common here, and minutes instead would delete the data.
    */
   public static Duration parseAge(String typed) {
     Duration age = parse(typed);

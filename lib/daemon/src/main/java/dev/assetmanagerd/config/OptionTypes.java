@@ -212,7 +212,9 @@ final class OptionTypes {
 
   /** How long data is kept. */
   static final OptionType<Duration> AGE =
-      new OptionType<>("duration", "a duration above zero such as 30min, 168h or 90d",
+      new OptionType<>(
+          "duration",
+          "a duration above zero such as 30min, 168h or 90d",
           text -> checked(DurationText.parseAge(text), duration -> !duration.isZero()));
 
   static final OptionType<Duration> DURATION_OR_ZERO =

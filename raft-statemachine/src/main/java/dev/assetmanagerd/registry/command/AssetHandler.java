@@ -148,7 +148,7 @@ record AssetHandler(Transaction tx) {
   void addFiles(List<RegisterAsset> files) {
     for (RegisterAsset file : files) {
       Asset asset = AssetFields.stamped(file.getAsset(), tx);
- tx.holders().recordIfNew(file);
+      tx.holders().recordIfNew(file);
       insertUnindexed(asset);
       tx.deleted().removeReplacedBy(asset);
       tx.quotas().added(asset, tx.caller());
@@ -165,7 +165,10 @@ record AssetHandler(Transaction tx) {
     }
     String channel = command.getBuilt().getChannel();
     MoveChannel.Builder move =
-        command.getBuilt().getWarmMove().toBuilder().setName(channel).clearExpectedRevision().setPulled(command.getArrival().getPulled());
+        command.getBuilt().getWarmMove().toBuilder()
+            .setName(channel)
+            .clearExpectedRevision()
+            .setPulled(command.getArrival().getPulled());
     Outcome unfit =
         channel.isEmpty()
             ? null
@@ -325,7 +328,8 @@ record AssetHandler(Transaction tx) {
         AssetFields.stamped(
             wanted.toBuilder().setCreatedAt(earlierDate.orElse(wanted.getCreatedAt())).build(), tx);
     tx.holders().recordIfNew(command);
- insert(asset); new StandingChanges(tx).arrive(asset, command, earlierDate.isPresent());
+    insert(asset);
+    new StandingChanges(tx).arrive(asset, command, earlierDate.isPresent());
     tx.deleted().removeReplacedBy(asset);
     tx.quotas().added(asset, caller);
     return registered(asset, false);

@@ -80,7 +80,8 @@ record BuildHandler(Transaction tx) {
         pull || command.getByOperator()
             ? Optional.empty()
             : findable(command)
-                .filter(asset -> !command.getRebuild() || tx.imageNames().whyProtected(asset).isPresent());
+                .filter(asset ->
+                    !command.getRebuild() || tx.imageNames().whyProtected(asset).isPresent());
     if (found.isPresent()) {
       return requested(BuildRequested.newBuilder().setAssetId(found.get().getId()));
     }

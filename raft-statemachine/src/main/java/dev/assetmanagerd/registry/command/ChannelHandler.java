@@ -245,8 +245,13 @@ public record ChannelHandler(Transaction tx) {
 
   /** Rejects a kernel of another architecture, and a pull that would undo a rollback. */
   private @Nullable Outcome unwanted(MoveChannel move, AssetOrBuilder asset, Standing standing) {
-    Optional<String> undone = move.getPulled() ? tx.channels().whyNoPull(move.getName(), asset.getChecksum()) : Optional.empty();
-    return undone.isPresent() ? Rejections.rejected(Rule.RULE_WRONG_TARGET, "channel", undone.get()) : otherArchitecture(move.getName(), asset, standing);
+    Optional<String> undone =
+        move.getPulled()
+            ? tx.channels().whyNoPull(move.getName(), asset.getChecksum())
+            : Optional.empty();
+    return undone.isPresent()
+        ? Rejections.rejected(Rule.RULE_WRONG_TARGET, "channel", undone.get())
+        : otherArchitecture(move.getName(), asset, standing);
   }
 
   /** Such a move would leave the hosts of the channel with whichever kernel is the newest. */

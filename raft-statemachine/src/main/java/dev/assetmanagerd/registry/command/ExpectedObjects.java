@@ -53,7 +53,10 @@ public final class ExpectedObjects {
 
   /** Rejects a command whose field {@code expected} no longer describes a setting. */
   static Outcome changedMeanwhile(String setting) {
-    return Rejections.rejected(Rule.RULE_CHANGED, "expected", "another call has changed " + setting + " meanwhile; try again");
+    return Rejections.rejected(
+        Rule.RULE_CHANGED,
+        "expected",
+        "another call has changed " + setting + " meanwhile; try again");
   }
 
   private static Outcome changed(String message) {

@@ -168,10 +168,13 @@ public record QuotaHandler(Transaction tx) {
     Optional<QuotaRow> present = rows.find(key);
     if (command.hasExpected()
         && (command.getExpected().getMaxBytes() != present.map(QuotaRow::maxBytes).orElse(0L)
-            || command.getExpected().getMaxAssets() != present.map(QuotaRow::maxAssets).orElse(0L))) {
+            || command.getExpected().getMaxAssets()
+                != present.map(QuotaRow::maxAssets).orElse(0L))) {
       return ExpectedObjects.changedMeanwhile("the quota of " + key);
     }
-    if (present.isPresent()) { tx.sql.updateOne( CHANGE,
+    if (present.isPresent()) {
+      tx.sql.updateOne(
+          CHANGE,
           command.getMaxBytes(),
           command.getMaxAssets(),
           key.kind(),

@@ -60,7 +60,11 @@ record RecoveryHandler(Transaction tx) {
                   FormatFeature.VMS,
                   AuditEventDefinition.never(),
                   RecoveryHandler::recover)),
-          List.of(RecoveryRecordRows.OWNER, LegacyBlobRelease.UNSWEPT, BlobHolders.HOLD, BlobHolders.AFTER_HOLD));
+          List.of(
+              RecoveryRecordRows.OWNER,
+              LegacyBlobRelease.UNSWEPT,
+              BlobHolders.HOLD,
+              BlobHolders.AFTER_HOLD));
 
   private static final Outcome DONE = VmHandler.changed(List.of());
 
@@ -84,8 +88,11 @@ record RecoveryHandler(Transaction tx) {
     if (!next.getKeepsOrphans()) {
       next.clearRecoveredAt().clearRecoveredClockMillis();
       if (tx.has(FormatFeature.SPARED_BLOBS)) {
-        tx.sql.update("DELETE FROM unswept_blobs"); }
- if (tx.has(FormatFeature.BLOBS_AFTER_HOLD)) { tx.sql.update("DELETE FROM blobs_after_hold"); }
+        tx.sql.update("DELETE FROM unswept_blobs");
+      }
+      if (tx.has(FormatFeature.BLOBS_AFTER_HOLD)) {
+        tx.sql.update("DELETE FROM blobs_after_hold");
+      }
     }
     recoveryRecords.setOwner(next.build());
     // A cluster that takes its store back is not outdated, and may still be deleting a blob.

@@ -60,7 +60,11 @@ public record RetentionHandler(Transaction tx) {
   Outcome set(SetRetentionRule command) {
     RetentionRuleRows rows = new RetentionRuleRows(tx);
     String name = command.getRule().getName();
-    RetentionRule present = rows.all().stream().filter(rule -> rule.getName().equals(name)).findFirst().orElse(RetentionRule.getDefaultInstance());
+    RetentionRule present =
+        rows.all().stream()
+            .filter(rule -> rule.getName().equals(name))
+            .findFirst()
+            .orElse(RetentionRule.getDefaultInstance());
     if (command.hasExpected() && !command.getExpected().equals(present)) {
       return ExpectedObjects.changedMeanwhile("the retention rule \"" + name + '"');
     }

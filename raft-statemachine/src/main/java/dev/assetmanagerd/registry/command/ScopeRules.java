@@ -55,8 +55,7 @@ public record ScopeRules(Transaction tx, AccessScope scope) {
                       command.getReleaseImage().getAssetId(),
                       asset -> scope.covers(asset) && scope.isMarked(asset.getLabelsMap())));
       case CHANGE_LABELS -> first(command.getChangeLabels().getEditsList(), this::relabel);
-      case ADD_SIGNATURE ->
-          asset("asset_id", command.getAddSignature().getAssetId(), this::covers);
+      case ADD_SIGNATURE -> asset("asset_id", command.getAddSignature().getAssetId(), this::covers);
       case REMOVE_SIGNATURES ->
           asset("asset_id", command.getRemoveSignatures().getAssetId(), this::owns);
       case MARK_DELETING ->
@@ -156,7 +155,8 @@ public record ScopeRules(Transaction tx, AccessScope scope) {
   }
 
   private boolean covers(Asset asset) {
-    return scope.covers(asset) && !(tx.has(FormatFeature.SHARED_BUILDS) && scope.isOnlyFirstUserOf(asset));
+    return scope.covers(asset)
+        && !(tx.has(FormatFeature.SHARED_BUILDS) && scope.isOnlyFirstUserOf(asset));
   }
 
   private boolean owns(Asset asset) {

@@ -131,11 +131,15 @@ public final class ChannelRows {
   }
 
   /**
-   * Says why a pull must not move a channel to some bytes; empty if it may. Pulls run on schedules, and the source usually still has the bad image. Its asset may have been deleted, so the content counts.
+   * Says why a pull must not move a channel to some bytes; empty if it may. Pulls run on schedules,
+   * and the source usually still has the bad image. Its asset may have been deleted, so the content
+   * counts.
    */
   public Optional<String> whyNoPull(String name, String checksum) {
-    return rollbackFrom(name, checksum).map(rollback ->
-        "revision %d has rolled \"%s\" back from this image, and a pull does not undo a rollback. To release the image again, pull it without a channel, and run \"assetmanagerd channel move\"".formatted(rollback.getRevision(), name));
+    return rollbackFrom(name, checksum)
+        .map(rollback ->
+            "revision %d has rolled \"%s\" back from this image, and a pull does not undo a rollback. To release the image again, pull it without a channel, and run \"assetmanagerd channel move\""
+                .formatted(rollback.getRevision(), name));
   }
 
   /** A rollback that has undone the channel's latest move to this content. */

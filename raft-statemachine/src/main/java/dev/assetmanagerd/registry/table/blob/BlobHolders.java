@@ -23,7 +23,8 @@ import java.util.Set;
  *
  * <p>A registry that turns out to be outdated may lack an upload or a fork that needs any of its
  * blobs. It then begins a <i>hold</i>, which lasts until a requested sweep. Each further sign of
- * lost data gives the hold a new number. It covers all blobs except those that a VM or another upload has first written under the present number, because nothing that was lost can know those.
+ * lost data gives the hold a new number. It covers all blobs except those that a VM or another
+ * upload has first written under the present number, because nothing that was lost can know those.
  */
 public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
   public static final TableDefinition HOLD =
@@ -36,8 +37,11 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
 
   /** The blobs that uploads have first written during a hold, with its number at that time. */
   public static final TableDefinition AFTER_HOLD =
-      TableDefinition.table(FormatFeature.BLOBS_AFTER_HOLD, "blobs_after_hold",
-          "SELECT location, hold FROM blobs_after_hold ORDER BY location", "TI",
+      TableDefinition.table(
+          FormatFeature.BLOBS_AFTER_HOLD,
+          "blobs_after_hold",
+          "SELECT location, hold FROM blobs_after_hold ORDER BY location",
+          "TI",
           "CREATE TABLE blobs_after_hold (location TEXT NOT NULL PRIMARY KEY, hold INTEGER NOT NULL) STRICT, WITHOUT ROWID");
 
   /** The present number. Recovered blobs have 0. */
@@ -99,13 +103,15 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
   private boolean isOnHold(String location) {
     return FormatFeature.BLOB_WRITERS.isIn(formatLevel)
         && records().unswept().isPresent()
-        && BlobName.parse(location).isPresent() && !isAfterHold(location)
+        && BlobName.parse(location).isPresent()
+        && !isAfterHold(location)
         && !sql.exists(
             "SELECT 1 FROM blob_writers WHERE location = ? AND hold = " + HOLD_NUMBER, location);
   }
 
   /**
-   * Whether the hold keeps an asset from scheduled collections. A restored registry has lost the later leases and uses of what it has, but knows those of an asset with a new blob.
+   * Whether the hold keeps an asset from scheduled collections. A restored registry has lost the
+   * later leases and uses of what it has, but knows those of an asset with a new blob.
    */
   public boolean isOnHold(AssetOrBuilder asset) {
     return records().unswept().isPresent() && !isAfterHold(asset.getLocation());
@@ -113,7 +119,9 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
 
   private boolean isAfterHold(String location) {
     return FormatFeature.BLOBS_AFTER_HOLD.isIn(formatLevel)
-        && sql.exists("SELECT 1 FROM blobs_after_hold WHERE location = ? AND hold = " + HOLD_NUMBER, location);
+        && sql.exists(
+            "SELECT 1 FROM blobs_after_hold WHERE location = ? AND hold = " + HOLD_NUMBER,
+            location);
   }
 
   /** Whether uploads must report which of their blobs are new. */
@@ -122,12 +130,16 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /**
-   * Leaves the blob of a new asset out of the hold, if its upload has written it first. An upload that repairs the blob of an older asset does not count. Call this before the asset is inserted.
+   * Leaves the blob of a new asset out of the hold, if its upload has written it first. An upload
+   * that repairs the blob of an older asset does not count. Call this before the asset is inserted.
    */
   public void recordIfNew(RegisterAsset command) {
     String location = command.getAsset().getLocation();
-    if (command.getNewBlob() && recordsNewBlobs() && !includeAnAsset(of(command.getAsset().getBackendValue(), location))) {
-      sql.update("INSERT OR REPLACE INTO blobs_after_hold VALUES (?, " + HOLD_NUMBER + ")", location);
+    if (command.getNewBlob()
+        && recordsNewBlobs()
+        && !includeAnAsset(of(command.getAsset().getBackendValue(), location))) {
+      sql.update(
+          "INSERT OR REPLACE INTO blobs_after_hold VALUES (?, " + HOLD_NUMBER + ")", location);
     }
   }
 
