@@ -108,15 +108,14 @@ class DownloadToolsTest extends SavesFixture {
 
   @Test
   void headFailsAsGetDoesIfTheBytesAreGone() throws Exception {
-    upload("lost", 100);
-    Files.delete(blob(asset("lost")));
+    // Each method has its own asset, because the first failure marks an asset as lost.
+    for (String how : List.of("-I", "-G")) {
+      upload("lost" + how, 100 + how.charAt(1));
+      Files.delete(blob(asset("lost" + how)));
 
-    assertThat(
-            shell(
-                "for how in -I -G; do curl -s $how -o /dev/null -w '%{http_code} ' "
-                    + url("lost")
-                    + "; done"))
-        .isEqualTo("500 500 ");
+      assertThat(shell("curl -s " + how + " -o /dev/null -w '%{http_code}' " + url("lost" + how)))
+          .isEqualTo("500");
+    }
   }
 
   @Test

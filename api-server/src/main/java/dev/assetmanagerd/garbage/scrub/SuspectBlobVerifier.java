@@ -4,6 +4,7 @@ import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.RegistrySparseDigests;
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.Threads;
@@ -83,7 +84,10 @@ public final class SuspectBlobVerifier {
       return;
     }
     Optional<BlobStat> stat = store.stat(location);
-    if (stat.isPresent() && reading.isRight(stat.get(), assets, () -> {})) {
+    // Wrong bytes may come from this node's network, so those of an image are left to scrubbing.
+    if (stat.isPresent()
+        && (assets.stream().noneMatch(this::isInSave)
+            || reading.isRight(stat.get(), assets, () -> {}))) {
       return;
     }
     // Somebody may have deleted the assets, or stored the blob again.
@@ -115,5 +119,12 @@ public final class SuspectBlobVerifier {
                 asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
                     && !asset.getChecksum().isEmpty())
             .toList());
+  }
+
+  private boolean isInSave(Asset asset) {
+    return asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
+        || registry.<Boolean>readLocal(view ->
+            view.sets().holders(asset.getId(), MAX_ASSETS).stream()
+                .anyMatch(set -> view.saves().find(set).isPresent()));
   }
 }
