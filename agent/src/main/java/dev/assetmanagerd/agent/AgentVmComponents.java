@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent;
 
+import com.google.common.collect.Iterables;
 import dev.assetmanagerd.access.SecretReadLog;
 import dev.assetmanagerd.agent.image.HostImagePrefetcher;
 import dev.assetmanagerd.agent.image.KeptVersions;
@@ -11,13 +12,16 @@ import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.save.vmm.PausedGuests;
 import dev.assetmanagerd.agent.vm.HostVmCalls;
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prepare.AssetPreparer;
 import dev.assetmanagerd.manifest.HostProperties;
 import dev.assetmanagerd.settings.AgentSettings;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ThreadPoolExecutor;
 
@@ -35,12 +39,16 @@ final class AgentVmComponents {
   final VmDirectoryRecords directories;
   final SaveJournal journal;
   final UploadQueue uploads;
-  final SaveRunner saveCalls;
+  final SaveRunner saveRunner;
   final AcceptedSaveCalls acceptedSaves;
   final HostVmCalls service;
 
   AgentVmComponents(AgentSettings settings, HostAgent.Resources with, AgentAssetComponents assets)
       throws IOException {
+    for (Path place :
+        Iterables.concat(settings.prepareRoots(), List.of(settings.cache().directory()))) {
+      var _ = with.closed(DiskSpace.at(place).protectGuests());
+    }
     directories =
         new VmDirectoryRecords(settings.directory().resolve("directories"), with.placement());
     journal =
@@ -97,12 +105,13 @@ final class AgentVmComponents {
             HostProperties.ofThisHost(settings.prefetch().hostLabels()),
             with.failPoints());
 
-    saveCalls =
+    saveRunner =
         new SaveRunner(
             assets.cluster,
             assets.lookup,
             preparation,
             journal,
+            uploads,
             directories,
             with.placement(),
             new PausedGuests(
@@ -119,7 +128,7 @@ final class AgentVmComponents {
             assets.lookup,
             hostAssets,
             preparation,
-            saveCalls,
+            saveRunner,
             journal,
             uploads,
             directories,
@@ -132,8 +141,8 @@ final class AgentVmComponents {
                 with.threads(Threads.unqueued("agent-vm-awaited-%d", AWAITED_REPORTS)),
                 with.threads(Threads.pool("agent-vm-resume-%d", RESUME_THREADS))));
     var _ = with.<AutoCloseable>closed(() -> directories.recordStop(ownerDirectories()));
-    var _ = with.<AutoCloseable>closed(service.saves.answered()::flush);
-    with.every("agent-answered-saves", ANSWERS_INTERVAL, service.saves.answered()::flush);
+    var _ = with.<AutoCloseable>closed(service::flushAnswers);
+    with.every("agent-answered-saves", ANSWERS_INTERVAL, service::flushAnswers);
     with.every(
         "agent-directories",
         SWEEP_INTERVAL,
@@ -143,7 +152,7 @@ final class AgentVmComponents {
           directories.forgetAbsent(service.ownerDirectories());
           journal.references().sweep(service::claimedVms);
           journal.trim(with.clock().instant());
-          saveCalls.bases.retain(service.claimedVms()::contains);
+          saveRunner.bases.retain(service.claimedVms()::contains);
         });
   }
 

@@ -127,7 +127,7 @@ public final class HostAgent {
             settings.directory().resolve("orders"),
             new ErasedVmCleanup(
                 vms.service,
-                vms.saveCalls,
+                vms.saveRunner,
                 vms.journal,
                 vms.uploads,
                 new SetFiles(assets.files),
@@ -238,7 +238,7 @@ public final class HostAgent {
 
   /** Whether waiting may finish a save: resume its guest, or make it durable. */
   public boolean isSaving() {
-    return vms.saveCalls.guests.isAnyPaused() || vms.uploads.isBusy();
+    return vms.saveRunner.guests.isAnyPaused() || vms.uploads.isBusy();
   }
 
   public BlobCache cache() {

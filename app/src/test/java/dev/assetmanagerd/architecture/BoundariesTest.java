@@ -1,21 +1,28 @@
 package dev.assetmanagerd.architecture;
 
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Maps;
+import com.google.common.collect.Sets;
+import com.google.common.io.Resources;
 import com.tngtech.archunit.ArchConfiguration;
+import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
+import java.io.IOException;
 import java.nio.charset.Charset;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -28,6 +35,8 @@ class BoundariesTest {
   private static final String ROOT = "dev.assetmanagerd.";
   private static final JavaClasses PROGRAM =
       ArchConfiguration.withThreadLocalScope(BoundariesTest::importProgram);
+
+  private static final String USERS_OF_SAVES = "users-of-saves.txt";
 
   private static final String[] HTTP = {"com.linecorp.armeria..", "java.net.http..", "io.netty.."};
 
@@ -199,6 +208,29 @@ class BoundariesTest {
                 ROOT + "server.daemon",
                 ROOT + "server.node",
                 ROOT + "server.agent"));
+  }
+
+  /** A class that stops referring to VMs and their saves leaves the list. None may join it. */
+  @Test
+  void onlyListedClassesKnowAboutSavingVms() throws IOException {
+    var saving =
+        resideInAnyPackage(
+            ROOT + "vm..", ROOT + "*.vm..", ROOT + "agent.save..", ROOT + "registry.table.vm..");
+    Set<String> users =
+        PROGRAM.stream()
+            .filter(saving.negate())
+            .filter(any ->
+                any.getDirectDependenciesFromSelf().stream()
+                    .map(Dependency::getTargetClass)
+                    .anyMatch(saving))
+            .map(any -> any.getName().replace(ROOT, "").replaceFirst("[$].*", ""))
+            .collect(Collectors.toCollection(TreeSet::new));
+    Set<String> listed =
+        Set.copyOf(Resources.readLines(Resources.getResource(USERS_OF_SAVES), UTF_8));
+    assertThat(Sets.difference(users, listed))
+        .as("move what these classes know about VMs into a package of VMs")
+        .isEmpty();
+    assertThat(Sets.difference(listed, users)).as("remove these from " + USERS_OF_SAVES).isEmpty();
   }
 
   @Test

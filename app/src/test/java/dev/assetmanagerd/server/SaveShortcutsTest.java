@@ -23,6 +23,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -130,6 +131,40 @@ class SaveShortcutsTest extends GuestFixture {
       oldVmm.writeLong(1);
     }
     assertGuestsBytes(home);
+  }
+
+  /** Each child of the agent's process starts with the descriptors that read the disk. */
+  @Test
+  void diskStaysInPlaceIfAChildHasItOpenForAMoment() throws Exception {
+    boot("ext4", "inherited");
+    Path disk = home.resolve("disk");
+    Object inode = Files.getAttribute(disk, "unix:ino");
+    save(host, name, guest.pause(home, true) + RELEASE);
+
+    var prepare = new FutureTask<>(() -> prepareVm(host, name, "first", ""));
+    Thread.ofPlatform().start(prepare);
+    // The agent gives the disk a second name just before it reads it.
+    while (!prepare.isDone() && linksOf(disk) == 1) {
+      Thread.onSpinWait();
+    }
+    try (var _ = Files.newByteChannel(disk)) {
+      new ProcessBuilder("sleep", "0.3").redirectInput(disk.toFile()).start();
+    } catch (IOException e) {
+      // The disk is being moved into place, so this round is too late to show anything.
+    }
+    ok(prepare.get());
+
+    assertGuestsBytes(home);
+    assertThat(Files.getAttribute(disk, "unix:ino")).isEqualTo(inode);
+  }
+
+  /** Returns 0 if the file does not exist. */
+  private static int linksOf(Path file) throws IOException {
+    try {
+      return (Integer) Files.getAttribute(file, "unix:nlink");
+    } catch (NoSuchFileException e) {
+      return 0;
+    }
   }
 
   @Test

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.client.ErrorReason;
@@ -175,7 +176,7 @@ class RunningVmSavesTest {
         "the guest is as it was found, and the snapshot is deleted",
         () -> {
           vmm.unblock();
-          return DurableFiles.list(host.root.resolve("agent/pauses"), "*").isEmpty()
+          return ChecksummedFiles.list(host.root.resolve("agent/pauses")).isEmpty()
               && DurableFiles.list(directory, "assetmanagerd-*").isEmpty();
         });
     assertThat(vmm.isPaused()).as("paused").isEqualTo(paused);
@@ -515,15 +516,16 @@ class RunningVmSavesTest {
   }
 
   @Test
-  void reusedKeyDoesNotPassAnEarlierSaveOffAsThePresentOne() {
+  void repeatGetsTheFirstAnswerUnlessItsFilesHaveChanged() {
     play(
         "1m",
         () -> {
           vmm.guest = () -> vmm.write(0, ("only memory changes: " + ++writes).getBytes(UTF_8));
           var running = save(request());
           running.abandonAt(host, FailPoint.SAVE_AFTER_SNAPSHOT);
-          verify(running.ok());
-          running.rejected("the guest has run since the answer", ErrorReason.STALE_TOKEN);
+          SaveVmResponse first = running.ok();
+          verify(first);
+          assertThat(running.ok()).as("a repeat after a lost answer").isEqualTo(first);
           assertThat(vmm.requests()).filteredOn(sent -> sent.startsWith("PUT")).hasSize(1);
 
           vmm.close();
@@ -552,14 +554,21 @@ class RunningVmSavesTest {
     play(
         "1m",
         () -> {
+          vmm.close();
+          work();
+          var stopped = calls.save(host, SaveVmRequest.newBuilder());
+          stopped.ok();
+          startVmm(false);
           var answered = save(request());
-          verify(answered.ok());
+          SaveVmResponse first = answered.ok();
+          verify(first);
           var unanswered = save(request());
           unanswered.stopAt(host, FailPoint.PUBLISH_AFTER_JOURNAL);
           host.kill();
           host.start();
 
-          answered.rejected("the guest has run since the answer", ErrorReason.STALE_TOKEN);
+          stopped.rejected("the disk has changed since the answer", ErrorReason.STALE_TOKEN);
+          assertThat(answered.ok()).as("a repeat after later saves").isEqualTo(first);
           verify(unanswered.ok());
         });
   }

@@ -111,7 +111,7 @@ final class RunningVmSave {
     }
     try (connection) {
       Vmm vmm = Vmm.at(connection);
-      Vmm.Guest guest = vmm.describe();
+      Vmm.Guest guest = reserveSpace(vmm);
       PausedGuest.Builder note =
           PausedGuest.newBuilder()
               .setName(context.vm())
@@ -126,6 +126,22 @@ final class RunningVmSave {
       return SaveContext.toTheEnd(
           () -> saveAndFinish(connection, vmm, guest, socket, note.build()));
     }
+  }
+
+  /** Waits for the space that the guest's snapshot needs, and returns the guest as it is then. */
+  private Vmm.Guest reserveSpace(Vmm vmm) throws IOException {
+    Vmm.Guest guest = vmm.describe();
+    KnownSet last = context.record().getLast();
+    boolean copiesAll = VmFileRole.vmmFiles(last.getVariant(), last.getInfo().getNote()).isEmpty();
+    if (!context.space().reserve(directory, guest.memoryBytes(), copiesAll)) {
+      return guest;
+    }
+    Vmm.Guest now = vmm.describe();
+    if (now.memoryBytes() > guest.memoryBytes()) {
+      throw ErrorReason.HOST_FULL.error(
+          "socket: the guest's memory has grown while the save waited for disk space; repeat the call");
+    }
+    return now;
   }
 
   private Path socketPath() throws IOException {
@@ -201,7 +217,7 @@ final class RunningVmSave {
     SaveInput input = context.read(withSnapshot(files, guest, false));
     SavePlan plan = pipeline.validate(directory, input);
     reported.requireReadFiles(drives, input, plan);
-    requireSpace(guest);
+
     KnownSet parent = plan.parent();
     var base = new DiffBases.Base(context.run(), parent.getId(), socket.identity());
     boolean diff = bases.has(context.vm(), base) && mayBeDiff(guest, parent, state);
@@ -227,20 +243,6 @@ final class RunningVmSave {
       bases.saved(context.vm(), new DiffBases.Base(base.run(), entry.getToken(), base.socket()));
     }
     return entry;
-  }
-
-  /**
-   * A snapshot that fills the file system makes the writes of other guests fail. No VMM tells its
-   * size beforehand, and even a diff can have every page.
-   */
-  private void requireSpace(Vmm.Guest guest) {
-    long free = directory.usableBytes();
-    // The rest is for the state, and for QEMU's header of each page.
-    if (guest.memoryBytes() > free - free / 64) {
-      throw ErrorReason.HOST_FULL.error(
-          "socket: the snapshot can take over %d MiB, the size of the guest's memory, but the file system of the VM's directory has only %d MiB free"
-              .formatted(guest.memoryBytes() >> 20, free >> 20));
-    }
   }
 
   /** Returns the file for the state. */
@@ -295,6 +297,9 @@ final class RunningVmSave {
     vmm.snapshot(
         new Vmm.Target(directory.file(stateName), stateName, memoryName, diff),
         guests.timeout().multipliedBy(timeouts));
+    if (!diff) { // a full snapshot may have to replace a diff
+      context.space().releaseSnapshot();
+    }
     failPoints.hit(FailPoint.SAVE_AFTER_SNAPSHOT);
     directory.refresh();
     long memoryBytes = guest.writesMemoryFile() ? directory.file(memoryName).sizeBytes() : -1;
@@ -306,8 +311,7 @@ final class RunningVmSave {
     if (diff && vmm.mayBeSinceBoot(directory.file(memoryName))) {
       throw new DiffUnusableException("its VMM has booted instead of loading the saved memory");
     }
-    SavePlan plan =
-        pipeline.validate(directory, before.readAgain(directory, context.claim(), files));
+    SavePlan plan = pipeline.validate(directory, before.readAgain(directory, files));
     Set<String> unmapped = new VmmFiles(directory, context.call()).unmapped(drives);
     Set<String> snapshot = Set.of(memoryName, stateName);
     unmapped.addAll(snapshot);
@@ -315,7 +319,12 @@ final class RunningVmSave {
     boolean resumesEarly = guest.running() && !releases() && !diff;
     var facts = new SourceFacts(unmapped, resumesEarly ? snapshot : Set.of());
     return pipeline.run(
-        directory, plan, facts, context.receipt(), () -> afterCopy(vmm, guest, drives));
+        directory,
+        plan,
+        facts,
+        context.receipt(),
+        context.space().inCache,
+        () -> afterCopy(vmm, guest, drives));
   }
 
   /** The guest need not wait for the journal, unless its VM is to be released. */

@@ -15,7 +15,12 @@ import java.util.List;
 
 /** One call that holds the lock of its VM, and has opened the owner's directory. */
 record SaveContext(
-    SaveCall call, Claim claim, DirectoryRecord record, VmFiles directory, SaveReceipt receipt) {
+    SaveCall call,
+    Claim claim,
+    DirectoryRecord record,
+    VmFiles directory,
+    SaveSpace.Share space,
+    SaveReceipt receipt) {
   String vm() {
     return claim.getName();
   }

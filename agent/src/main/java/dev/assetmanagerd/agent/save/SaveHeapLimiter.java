@@ -1,6 +1,6 @@
 package dev.assetmanagerd.agent.save;
 
-import dev.assetmanagerd.agent.save.inventory.SaveRequest;
+import dev.assetmanagerd.agent.save.inventory.SaveFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
@@ -43,7 +43,7 @@ final class SaveHeapLimiter {
     long extents = 0;
     for (SnapshotFile file : files) {
       if (file.getDiff()) {
-        extents += directory.file(SaveRequest.sourceOf(file)).extents();
+        extents += directory.file(SaveFile.sourceOf(file)).extents();
       }
     }
     AtomicInteger held =

@@ -17,6 +17,7 @@ import dev.assetmanagerd.agent.save.validate.SaveWithAncestors;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.SaveEntry;
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.Variant;
@@ -65,14 +66,21 @@ final class SavePipeline {
   /**
    * When this returns, the save survives a power cut.
    *
+   * @param reserved on the cache's file system, for the copies and packs
    * @param copied runs once the files that the guest can change are no longer needed. If it throws,
    *     there is no save
    */
   SaveEntry run(
-      VmFiles directory, SavePlan plan, SourceFacts facts, SaveReceipt receipt, Runnable copied)
+      VmFiles directory,
+      SavePlan plan,
+      SourceFacts facts,
+      SaveReceipt receipt,
+      DiskSpace reserved,
+      Runnable copied)
       throws IOException {
     SaveEntry planned = JournalEntryBuilder.planned(receipt, plan);
     PendingSaveFiles files = journal.begin(receipt.token(), planned.getSet().getId());
+    files.reservations.useDisk(reserved);
     try {
       Verdict verdict;
       CapturedSave save;
@@ -107,7 +115,7 @@ final class SavePipeline {
   }
 
   private Turn awaitTurn(VmFiles directory, SavePlan plan) throws IOException {
-    Runnable releaseHeap = heap.acquire(directory, plan.request().files());
+    Runnable releaseHeap = heap.acquire(directory, plan.input().requested());
     copying.acquireUninterruptibly();
     return () -> {
       copying.release();
@@ -132,7 +140,7 @@ final class SavePipeline {
   SavePlan validate(VmFiles directory, SaveInput input) throws IOException {
     SaveWithAncestors history = history(input);
     journal.requireCapacityAfter(history.parent());
-    journal.requireCapacityFor(input.request().set().getId());
+    journal.requireCapacityFor(input.set().getId());
     return SaveValidator.plan(
         history, new EarlierSaveReader(journal, directory).differentLinks(history));
   }

@@ -14,11 +14,9 @@ import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.save.vmm.PausedGuests;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetPreparer;
 import dev.assetmanagerd.host.prepare.VmDirectory;
@@ -38,10 +36,9 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Opens the directory for each save, and recognises replays. Thread-safe; blocks. */
+/** Opens the directory for each save, and runs the save. Thread-safe; blocks. */
 public final class SaveRunner {
   public final DiffBases bases = new DiffBases();
   public final PausedGuests guests;
@@ -54,6 +51,7 @@ public final class SaveRunner {
   private final Clock clock;
   private final Ulids ids = new Ulids(new SecureRandom());
   private final SavePipeline pipeline;
+  private final SaveSpace space;
 
   /** The directories of the saves in progress, by the name of the VM. */
   private final Map<String, DirectoryRecord> running = new ConcurrentHashMap<>();
@@ -63,6 +61,7 @@ public final class SaveRunner {
       ClusterAssetResolver assets,
       AssetPreparer preparation,
       SaveJournal journal,
+      UploadQueue uploads,
       VmDirectoryRecords directories,
       FilePlacer placement,
       PausedGuests guests,
@@ -75,6 +74,7 @@ public final class SaveRunner {
     this.directories = directories;
     this.placement = placement;
     this.guests = guests;
+    this.space = new SaveSpace(journal.durableSets().cache(), uploads::isUploading);
     this.pipeline =
         new SavePipeline(
             journal, new SavePreflightCheck(cluster, assets, journal), new SaveHeapLimiter());
@@ -84,7 +84,8 @@ public final class SaveRunner {
   public SaveOutcome save(SaveCall call, Claim claim, Metadata received) {
     DirectoryRecord owner = claim.getDirectory();
     preparation.requireAccess(CallScope.current(), owner.getPath());
-    try (VmFiles directory = placement.open(Path.of(owner.getPath()))) {
+    try (SaveSpace.Share share = space.newShare();
+        VmFiles directory = placement.open(Path.of(owner.getPath()))) {
       DirectoryRecord record =
           directories
               .find(directory)
@@ -94,7 +95,7 @@ public final class SaveRunner {
                       quoting(
                           "name: the VM %s was prepared in %s, but that directory has been replaced. If it is a copy, run \"vm create NAME --directory DIR\" with these two, and save again",
                           claim.getName(), owner.getPath())));
-      return save(new SaveContext(call, claim, record, directory, receipt(received)));
+      return save(new SaveContext(call, claim, record, directory, share, receipt(received)));
     } catch (IOException e) {
       throw explained(e);
     }
@@ -132,31 +133,12 @@ public final class SaveRunner {
     return path.substring(path.lastIndexOf('/') + 1);
   }
 
-  private static String callerKey() {
-    CallScope scope = CallScope.current();
-    return scope.idempotencyKey().map(given -> scope.callerName() + " " + given).orElse("");
-  }
-
-  /** Returns what an earlier call with this idempotency key has got. */
-  public Optional<SaveEntry> repeated(SaveCall call) {
-    Optional<SaveEntry> before = journal.withKey(callerKey(), clock.instant());
-    before.ifPresent(entry -> {
-      if (!call.isRepeatOf(entry)) {
-        throw ApiErrors.invalid("header Idempotency-Key", "was used for another request");
-      }
-      if (entry.getDiscarded()) {
-        throw UploadQueue.discarded(entry);
-      }
-    });
-    return before;
-  }
-
   private SaveReceipt receipt(Metadata received) {
     received.discardAll(CallHeaders.SESSION); // a save outlives the session
     return new SaveReceipt(
         ids.next(clock.millis()),
         clock.instant(),
-        callerKey(),
+        SaveReceipt.currentCallerKey(),
         OfflineLeaseQueue.keep(
             ClusterClient.passedOn(SetServiceGrpc.getUploadSnapshotMethod(), received)));
   }

@@ -39,10 +39,8 @@ import java.util.Optional;
 /** Saves the files that are in a VM's directory, for SaveVm. */
 record StoppedVmSave(
     SaveContext context, SavePipeline pipeline, SaveJournal journal, VmDirectoryRecords records) {
-  /** A VMM that has just been killed may take a moment to close its files. */
-  private static final Duration CLOSE_POLL = Duration.ofMillis(50);
 
-  private static final int CLOSE_POLLS = 10;
+  private static final Duration CLOSE_POLL = Duration.ofMillis(50);
 
   /** A socket outlasts its close until the thread that accepts on it has run again. */
   private static final int SOCKET_POLLS = 40;
@@ -57,6 +55,8 @@ record StoppedVmSave(
             file.getName());
       }
     }
+    var _ =
+        context.space().reserve(context.directory(), /* memoryBytes= */ 0, /* copiesAll= */ false);
     SaveInput input = context.read(request.getFilesList());
     SavePlan plan = pipeline.validate(context.directory(), input);
     if (request.getRelease() || !request.getAssumeConsistent()) {
@@ -72,22 +72,22 @@ record StoppedVmSave(
         : SaveContext.toTheEnd(() ->
             SaveOutcome.of(
                 pipeline.run(
-                    context.directory(), plan, SourceFacts.NONE, context.receipt(), () -> {})));
+                    context.directory(),
+                    plan,
+                    SourceFacts.NONE,
+                    context.receipt(),
+                    context.space().inCache,
+                    () -> {})));
   }
 
   private void requireStopped(SaveInput input) throws IOException {
     boolean vouchedFor = context.call().request().getAssumeConsistent();
-    int polls = 0;
     for (SaveFile disk : input.with(VmFileRole.DISK)) {
       // A shared file is open in other VMs.
       if (!disk.source().is(Trait.WRITABLE) && disk.source().is(Trait.HARD_LINKED)) {
         continue;
       }
-      VmFile file = context.directory().file(disk.source().name());
-      VmFile.Use use = file.use();
-      while (use == VmFile.Use.OPEN && polls++ < CLOSE_POLLS && Await.pause(CLOSE_POLL)) {
-        use = file.use();
-      }
+      VmFile.Use use = context.directory().file(disk.source().name()).awaitClose();
       if (use == VmFile.Use.OPEN) {
         throw rejected(
             ErrorReason.VM_RUNNING,

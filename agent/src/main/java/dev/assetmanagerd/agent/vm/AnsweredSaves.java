@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * <p>The ids reach the disk after the answer. A crash forgets the last of them, which is right for
  * the callers whose answer it has cut off.
  */
-public final class AnsweredSaves {
+final class AnsweredSaves {
   private static final Logger log = LoggerFactory.getLogger(AnsweredSaves.class);
   private static final int MAX_SAVES = 16_384;
 
@@ -63,7 +63,7 @@ public final class AnsweredSaves {
   }
 
   /** Writes the ids for the next start, if there are new ones. Blocks. */
-  public synchronized void flush() {
+  synchronized void flush() {
     if (!changed.getAndSet(false)) {
       return;
     }

@@ -89,6 +89,7 @@ public final class HostVmCalls {
   private final VmReportSchedule schedule;
   private final VmRunLifecycle runs;
   private final GuestResumer resumer;
+  private final AnsweredSaves answered;
 
   public HostVmCalls(
       AgentSettings settings,
@@ -96,7 +97,7 @@ public final class HostVmCalls {
       ClusterAssetResolver durable,
       PendingSaveAssetResolver pendingOrDurable,
       AssetPreparer preparation,
-      SaveRunner saveCalls,
+      SaveRunner runner,
       SaveJournal journal,
       UploadQueue uploads,
       VmDirectoryRecords records,
@@ -145,23 +146,13 @@ public final class HostVmCalls {
             directories,
             claims,
             new TimedOutPrepares(directories));
-    this.prepares = new PrepareVmHandler(cluster, shared, runs, waits, schedule, saveCalls.bases);
+    this.prepares = new PrepareVmHandler(cluster, shared, runs, waits, schedule, runner.bases);
     this.resumer =
-        new GuestResumer(saveCalls.guests, ownership, cluster::isConnected, environment.resuming());
-    this.saves =
-        new SaveVmHandler(
-            saveCalls,
-            journal,
-            uploads,
-            cluster,
-            claims,
-            records,
-            directories,
-            ownership,
-            calls,
-            waits,
-            schedule,
-            new AnsweredSaves(settings.directory().resolve("answered-saves"), journal));
+        new GuestResumer(runner.guests, ownership, cluster::isConnected, environment.resuming());
+    this.answered = new AnsweredSaves(settings.directory().resolve("answered-saves"), journal);
+    var replays =
+        new SaveReplays(journal, calls, answered, records, directories, waits, environment.clock());
+    this.saves = new SaveVmHandler(runner, replays, uploads, claims, ownership, waits, schedule);
     claims.all().stream()
         .filter(VmOwnership::isHeld)
         .forEach(claim -> directories.recover(claim.getDirectory()));
@@ -174,6 +165,11 @@ public final class HostVmCalls {
     uploads.start(ownership::requireKnown);
     schedule.start();
     schedule.jobs().every("agent-vm-calls", EXPIRY_INTERVAL, runs.calls()::forgetExpired);
+  }
+
+  /** Writes which saves have been answered, for the next start. */
+  public void flushAnswers() {
+    answered.flush();
   }
 
   /** The claims for the agent's periodic report, by VM name. */

@@ -128,7 +128,7 @@ final class OwnershipErrors {
 
   static StatusRuntimeException keyIsUsed(String saveId) {
     return ErrorReason.STALE_TOKEN.error(
-        "header Idempotency-Key: the call with this key has been answered with the save %s, and the VM has run since; use a new key for a new save"
+        "header Idempotency-Key: the call with this key has been answered with the save %s, and the VM's files have changed since; use a new key for a new save"
             .formatted(saveId));
   }
 }

@@ -1,18 +1,11 @@
 package dev.assetmanagerd.agent.vm;
 
-import dev.assetmanagerd.agent.cluster.ClusterClient;
 import dev.assetmanagerd.agent.save.SaveOutcome;
 import dev.assetmanagerd.agent.save.SaveRunner;
 import dev.assetmanagerd.agent.save.inventory.SaveCall;
-import dev.assetmanagerd.agent.save.inventory.VmDirectories;
-import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
-import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
-import dev.assetmanagerd.agent.v1.AnsweredCall;
 import dev.assetmanagerd.agent.v1.Claim;
-import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.SaveEntry;
-import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.client.ErrorReason;
@@ -32,24 +25,38 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * Answers SaveVm and SaveRunningVm. It checks that the caller owns the VM, and recognises a
- * repeated call. Thread-safe; blocks.
+ * The entrance of every save: answers SaveVm and SaveRunningVm. A repeated call gets its answer
+ * from {@link SaveReplays}. Any other must come from the VM's owner, and goes to {@link
+ * SaveRunner}. Thread-safe; blocks.
  */
-public record SaveVmHandler(
-    SaveRunner saves,
-    SaveJournal journal,
-    UploadQueue uploads,
-    ClusterClient cluster,
-    ClaimStore claims,
-    VmDirectoryRecords records,
-    VmDirectories directories,
-    VmOwnership ownership,
-    IdempotentResponseStore calls,
-    SaveAndReleaseWaiter waits,
-    VmReportSchedule schedule,
-    AnsweredSaves answered) {
+public final class SaveVmHandler {
   private static final String RESCUE =
       ". To keep the changes in a directory here, make it a new VM with \"vm create NAME --directory DIR\"";
+
+  private final SaveRunner saves;
+  private final SaveReplays replays;
+  private final UploadQueue uploads;
+  private final ClaimStore claims;
+  private final VmOwnership ownership;
+  private final SaveAndReleaseWaiter waits;
+  private final VmReportSchedule schedule;
+
+  SaveVmHandler(
+      SaveRunner saves,
+      SaveReplays replays,
+      UploadQueue uploads,
+      ClaimStore claims,
+      VmOwnership ownership,
+      SaveAndReleaseWaiter waits,
+      VmReportSchedule schedule) {
+    this.saves = saves;
+    this.replays = replays;
+    this.uploads = uploads;
+    this.claims = claims;
+    this.ownership = ownership;
+    this.waits = waits;
+    this.schedule = schedule;
+  }
 
   public SaveVmResponse save(SaveVmRequest request, Metadata received) throws IOException {
     return answer(SaveCall.of(request), received);
@@ -70,14 +77,15 @@ public record SaveVmHandler(
     } else {
       schedule.sendSoon(name);
     }
-    answered.answering(response.getSaveId());
+    replays.rememberAnswer(response.getSaveId());
     return response.build();
   }
 
   private SaveVmResponse.Builder accept(
       SaveCall call, Optional<Claim> found, Metadata received, long arrived) throws IOException {
     UnaryResponses.checkAwaited();
-    Optional<SaveVmResponse.Builder> replay = replay(call, found, arrived);
+    Optional<SaveVmResponse.Builder> replay =
+        replays.findByKey(call, found, arrived, this::responseOf);
     if (replay.isPresent()) {
       return replay.get();
     }
@@ -86,7 +94,8 @@ public record SaveVmHandler(
       claim = requireOwner(call.request(), found);
     } catch (StatusRuntimeException e) {
       SaveEntry earlier =
-          finalSave(call, found)
+          replays
+              .findFinalSave(call, found)
               .orElseThrow(() -> found.isEmpty() ? notOwner(call.request().getName()) : e);
       return Warnings.add(
           responseOf(earlier),
@@ -125,105 +134,10 @@ public record SaveVmHandler(
   private SaveVmResponse.Builder keepHead(SaveCall call, Claim claim) throws IOException {
     String run = VmOwnership.tokenOf(claim);
     if (call.request().getRelease()) {
-      AnsweredCall.Builder answer = AnsweredCall.newBuilder().setOwnershipToken(run);
-      answer.getVmBuilder().setSaveId(claim.getLastSave());
-      keyOf(call).ifPresent(key -> calls.put(key, answer.build()));
+      replays.rememberRelease(call, claim);
       ownership.release(claim);
     }
     return SaveVmResponse.newBuilder().setSaveId(claim.getLastSave()).setOwnershipToken(run);
-  }
-
-  private static Optional<String> keyOf(SaveCall call) {
-    return IdempotentResponseStore.keyOf(CallScope.current(), call.request());
-  }
-
-  /** The answer to an earlier call with this idempotency key. */
-  private Optional<SaveVmResponse.Builder> replay(
-      SaveCall call, Optional<Claim> found, long arrived) throws IOException {
-    Optional<String> run = found.filter(VmOwnership::isHeld).map(VmOwnership::tokenOf);
-    Optional<SaveEntry> earlier = saves.repeated(call);
-    Optional<SaveVmResponse.Builder> answer =
-        earlier
-            .map(this::responseOf)
-            .or(() ->
-                keyOf(call)
-                    .flatMap(calls::find)
-                    // If its run still lasts, that call has failed before the release.
-                    .filter(kept -> !run.equals(Optional.of(kept.getOwnershipToken())))
-                    .map(kept ->
-                        SaveVmResponse.newBuilder()
-                            .setSaveId(kept.getVm().getSaveId())
-                            .setOwnershipToken(kept.getOwnershipToken())));
-    if (answer.isPresent()) {
-      // A success would make the caller believe that the present run is saved.
-      if (run.filter(token -> !token.equals(answer.get().getOwnershipToken())).isPresent()) {
-        throw OwnershipErrors.runHasEnded(call.request().getName());
-      }
-      // So would a success for a key that is reused within the run.
-      if (run.isPresent()
-          && earlier.isPresent()
-          && answered.wasAnsweredBefore(earlier.get().getToken(), arrived)
-          && isOutdated(earlier.get(), found.orElseThrow())) {
-        throw OwnershipErrors.keyIsUsed(earlier.get().getToken());
-      }
-      CallScope.current().replayed();
-    }
-    return answer;
-  }
-
-  /** Whether the VM may have changed since a save of its present run. A running guest has. */
-  private boolean isOutdated(SaveEntry save, Claim claim) throws IOException {
-    return !save.getSocket().isEmpty()
-        || !claim.getLastSave().equals(save.getToken())
-        || hasRunSince(save);
-  }
-
-  /** Finds the save with which the same request has already ended its run. */
-  private Optional<SaveEntry> finalSave(SaveCall call, Optional<Claim> found) throws IOException {
-    SaveVmRequest request = call.request();
-    Optional<SaveEntry> save =
-        journal
-            .latest(entry -> request.getRelease() && call.isRepeatOf(entry))
-            .filter(entry -> !entry.getDiscarded() && !entry.getConflict());
-    if (save.isEmpty() || hasRunSince(save.get())) {
-      return Optional.empty();
-    }
-    if (!request.getOwnershipToken().isEmpty()) {
-      return save;
-    }
-    // Without a token, the caller may mean a later run. A new idempotency key says that it does.
-    if (CallScope.current().idempotencyKey().isPresent()) {
-      return Optional.empty();
-    }
-    String id = save.get().getToken();
-    if (found.filter(VmOwnership::isActive).isPresent()) {
-      return save.filter(
-          any -> VmOwnership.isReleased(found.get()) && found.get().getLastSave().equals(id));
-    }
-    if (!cluster.isConnected()) {
-      return Optional.empty();
-    }
-    Vm vm = waits.get(request.getName()).getVm();
-    boolean otherOwner =
-        vm.hasOwner()
-            && !OwnershipTokens.permits(vm.getOwnershipToken(), save.get().getSet().getClaim(), 0);
-    return save.filter(any -> !otherOwner && vm.getHead().getId().equals(id));
-  }
-
-  /**
-   * Whether a directory has changed since this save. Answering a new call with this save would then
-   * make the caller believe that the changes are saved.
-   */
-  private boolean hasRunSince(SaveEntry save) throws IOException {
-    for (DirectoryRecord record : records.all()) {
-      if (record.getLast().getPublication().equals(save.getToken())
-          && !record.getPrepared().getId().equals(save.getToken())
-          && directories.current(record).isPresent()
-          && directories.hasUnsaved(record, save.getSave().getFilesList())) {
-        return true;
-      }
-    }
-    return false;
   }
 
   private Claim requireOwner(SaveVmRequest request, Optional<Claim> found) throws IOException {
@@ -241,7 +155,7 @@ public record SaveVmHandler(
 
   /** Asks the cluster who owns a VM for which this host has no claim. */
   private StatusRuntimeException notOwner(String name) {
-    if (!cluster.isConnected()) {
+    if (!waits.cluster().isConnected()) {
       return OwnershipErrors.notOwner(name, "this host does not own it");
     }
     Vm vm = waits.get(name).getVm();

@@ -19,6 +19,7 @@ import dev.assetmanagerd.agent.save.journal.SaveReceipt;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.SaveEntry;
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetResolver;
 import dev.assetmanagerd.host.prepare.PrepareSpec;
@@ -275,7 +276,12 @@ abstract class SaveFixture {
               new SaveCall(call.build(), own ? "socket" : "", own),
               call.getFilesList());
       return pipeline.run(
-          directory, pipeline.validate(directory, input), SourceFacts.NONE, receipt, () -> {});
+          directory,
+          pipeline.validate(directory, input),
+          SourceFacts.NONE,
+          receipt,
+          DiskSpace.at(home),
+          () -> {});
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.FAILED_PRECONDITION
           && ErrorReason.of(e) == ErrorReason.OTHER) {

@@ -11,8 +11,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * Keeps a growing file from taking the last space of its disk. By default, uploads, the cache and
- * VM directories share a disk with the Raft log, and a node that cannot write its log stops. An
- * instance is for one thread at a time.
+ * VM directories share a disk with the Raft log, and a node that cannot write its log stops. On an
+ * agent, it leaves what {@link DiskSpace} keeps for guests and reservations. An instance is for one
+ * thread at a time.
  */
 public final class DiskReserve {
   /** Disks that are too small for a node keep an eighth of their size instead. */
@@ -24,11 +25,22 @@ public final class DiskReserve {
   /** The devices of this process's data directories. Only tests have more than one. */
   private static final List<Object> DATA_DISKS = new CopyOnWriteArrayList<>();
 
+  /** A writer notices a new reservation after at most this many bytes. */
+  private static final long MAX_UNCHECKED_BYTES = 4 << 20;
+
   private final Path file;
+  private final DiskSpace shared;
+  private final boolean keepsReserve;
   private long allowedBytes;
 
   public DiskReserve(Path file) {
+    this(file, true);
+  }
+
+  private DiskReserve(Path file, boolean keepsReserve) {
     this.file = file;
+    this.shared = DiskSpace.at(file);
+    this.keepsReserve = keepsReserve;
   }
 
   /** Makes {@link #onDataDisk} apply to the disk of this directory, until the result is closed. */
@@ -51,10 +63,13 @@ public final class DiskReserve {
     return Files.getAttribute(file, "unix:dev");
   }
 
-  /** For an existing file that may use all of its disk, unless a node's data is there, too. */
+  /**
+   * For an existing file that may use all of its disk, unless a node's data or guests are there,
+   * too.
+   */
   public static DiskReserve onDataDisk(Path file) {
-    var reserve = new DiskReserve(file);
-    reserve.allowedBytes = isOnDataDisk(file) ? 0 : Long.MAX_VALUE;
+    var reserve = new DiskReserve(file, isOnDataDisk(file));
+    reserve.allowedBytes = reserve.keepsReserve || reserve.shared.isShared() ? 0 : Long.MAX_VALUE;
     return reserve;
   }
 
@@ -84,13 +99,24 @@ public final class DiskReserve {
   public void beforeWrite(long bytes) throws IOException {
     if (bytes > allowedBytes) {
       long size = file.toFile().getTotalSpace(); // 0 if the file system does not tell
-      long reserve = Math.min(BYTES, size / 8);
+      long reserve = keepsReserve ? Math.min(BYTES, size / 8) : 0;
       long spare = size == 0 ? Long.MAX_VALUE : file.toFile().getUsableSpace() - reserve;
       if (spare < bytes) {
         throw new FileSystemException(
             file.toString(), null, "No space left beyond a reserve of %d bytes".formatted(reserve));
       }
-      allowedBytes = Math.max(bytes, spare / WRITERS);
+      long share = spare / WRITERS;
+      if (size > 0 && shared.isShared()) {
+        long available = shared.availableBytes();
+        if (available < bytes) {
+          throw new FileSystemException(
+              file.toString(),
+              null,
+              "No space left beyond what is kept for guests and their saves");
+        }
+        share = Math.min(share, Math.min(available / WRITERS, MAX_UNCHECKED_BYTES));
+      }
+      allowedBytes = Math.max(bytes, share);
     }
     allowedBytes -= bytes;
   }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.Defragmenter;
@@ -36,6 +37,7 @@ public final class CacheReservations implements AutoCloseable {
   private final Function<CacheEntry, LocalBlob> holder;
   private final int damagedBefore;
   private final List<ReservedCacheSpace> reserved = new CopyOnWriteArrayList<>();
+  private volatile DiskSpace disk;
 
   CacheReservations(
       CacheFiles files,
@@ -47,6 +49,17 @@ public final class CacheReservations implements AutoCloseable {
     this.space = space;
     this.holder = holder;
     this.damagedBefore = contents.damagedFiles();
+    this.disk = DiskSpace.at(files.directory());
+  }
+
+  /** Returns the caller's reservation on the cache's disk, which is empty at first. */
+  public DiskSpace disk() {
+    return disk;
+  }
+
+  /** Draws on space that the caller has reserved on the cache's disk. The caller closes that. */
+  public void useDisk(DiskSpace reservation) {
+    disk = reservation;
   }
 
   public long bytes() {
@@ -107,7 +120,7 @@ public final class CacheReservations implements AutoCloseable {
   }
 
   private long missingOnDisk(long bytes) {
-    return bytes - files.directory().toFile().getUsableSpace();
+    return bytes <= 0 ? 0 : bytes - disk.availableBytes();
   }
 
   /**

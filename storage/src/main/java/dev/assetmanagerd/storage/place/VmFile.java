@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.place;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.storage.file.BackgroundWriteback;
 import dev.assetmanagerd.storage.file.BoundedRanges;
 import dev.assetmanagerd.storage.file.FileExtents;
@@ -22,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -40,6 +42,13 @@ public final class VmFile {
 
   /** Each file may have this many ranges, whatever the other files of its directory have. */
   private static final int OWN_RANGES = 256;
+
+  /**
+   * How long a file may stay open in a VMM that was just killed, or in a child that is starting.
+   */
+  private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(500);
+
+  private static final Duration CLOSE_POLL = Duration.ofMillis(10);
 
   /** Whether another process has a file open or mapped. */
   public enum Use {
@@ -266,12 +275,28 @@ public final class VmFile {
     return !hasOtherLinks()
         && isWritable()
         && uid() == owner.map(FileOwner::uid).orElse(Inode.ownUid())
-        && isUnused()
+        && awaitClose() == Use.UNUSED
         && link(target);
   }
 
-  public Use use() {
-    return held.use();
+  /** Returns whether another process has the file open, after a brief wait for it to close it. */
+  public Use awaitClose() {
+    return awaitClose(CLOSE_TIMEOUT);
+  }
+
+  /**
+   * Returns whether another process still has the file open after this time. A single look is not
+   * enough: each child of this process starts with copies of all its descriptors, so a file that
+   * this process has read and closed can stay open for a moment.
+   */
+  public Use awaitClose(Duration timeout) {
+    Use use = held.use();
+    for (long polls = timeout.dividedBy(CLOSE_POLL);
+        use == Use.OPEN && polls > 0 && Await.pause(CLOSE_POLL);
+        polls--) {
+      use = held.use();
+    }
+    return use;
   }
 
   /** For a file that {@link VmFiles#create} has made: its descriptor, which is open for writing. */

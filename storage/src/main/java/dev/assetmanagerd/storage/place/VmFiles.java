@@ -2,7 +2,9 @@ package dev.assetmanagerd.storage.place;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.storage.file.LibC;
+import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.File;
 import java.io.IOException;
@@ -279,9 +281,28 @@ public final class VmFiles implements AutoCloseable {
         : Files.getAttribute(file.path(), "unix:ino").toString();
   }
 
-  /** The free space of the directory's file system. */
-  public long usableBytes() {
-    return directory.path().toFile().getUsableSpace();
+  /**
+   * Returns an empty reservation on the directory's file system. It can grow while this is open.
+   */
+  public DiskSpace disk() {
+    return DiskSpace.at(directory.path());
+  }
+
+  /** Estimates the data in the VM's own writable files. It leaves out those that cannot be read. */
+  public long writableBytes() throws IOException {
+    long bytes = 0;
+    for (String name : names()) {
+      try (PathHandle file = directory.child(Path.of(name))) {
+        Inode inode = file.inode();
+        if (inode.isRegularFile()
+            && inode.permissions().contains(PosixFilePermission.OWNER_WRITE)) {
+          bytes += SparseFiles.dataBytes(file.readable());
+        }
+      } catch (IOException | InvalidPathException e) {
+        // A save that needs this file reports the cause.
+      }
+    }
+    return bytes;
   }
 
   /** Syncs the directory, so that its entries survive a power cut. */

@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.save.capture;
 
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
+import dev.assetmanagerd.agent.save.inventory.VmDirectoryInventory;
 import dev.assetmanagerd.agent.save.journal.CapturedSave;
 import dev.assetmanagerd.agent.save.journal.DiffParentFile;
 import dev.assetmanagerd.agent.save.journal.JournalFiles;
@@ -15,8 +16,8 @@ import dev.assetmanagerd.agent.save.validate.PlannedSaveFile;
 import dev.assetmanagerd.agent.save.validate.SavePlan;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.host.files.PackResources;
-import dev.assetmanagerd.manifest.VmFileRole;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.packing.Packs;
@@ -200,7 +201,7 @@ public final class SaveCapture implements AutoCloseable {
   }
 
   private boolean isDisk(String name) {
-    return !plan.request().roles().getOrDefault(name, VmFileRole.DISK).isVmmFile();
+    return plan.input().vmmFiles().stream().noneMatch(file -> file.name().equals(name));
   }
 
   private void requireUnchanged() throws IOException {
@@ -247,8 +248,10 @@ public final class SaveCapture implements AutoCloseable {
       if (changes.isPresent()) {
         return changes.get();
       }
-      makeRoomForCopy(isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes());
-      files.expect(name, Form.PLAIN, source.copyTo(files.path(name, Form.PLAIN)));
+      long bytes = isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes();
+      try (DiskSpace _ = reserveCopy(name, bytes)) {
+        files.expect(name, Form.PLAIN, source.copyTo(files.path(name, Form.PLAIN)));
+      }
     }
     files.trusted.add(files.path(name, Form.PLAIN));
     return new Copied(Optional.empty(), source.dataBytes());
@@ -358,14 +361,15 @@ public final class SaveCapture implements AutoCloseable {
       throws IOException {
     List<Data> changes = own.ranges();
     long bytes = DiffRanges.bytes(base.rangesWith(changes));
-    makeRoomForCopy(
-        isFree(bytes)
-            ? bytes
-            : Math.min(bytes, bytes - DiffRanges.bytes(changes) + source.nonZeroBytes()));
-    files.expect(
-        name,
-        Form.DIFF,
-        own.copyTo(files.path(name, Form.DIFF), base.diffsToCopy()).orElseThrow(source::changed));
+    if (!isFree(bytes)) {
+      bytes = Math.min(bytes, bytes - DiffRanges.bytes(changes) + source.nonZeroBytes());
+    }
+    try (DiskSpace _ = reserveCopy(name, bytes)) {
+      files.expect(
+          name,
+          Form.DIFF,
+          own.copyTo(files.path(name, Form.DIFF), base.diffsToCopy()).orElseThrow(source::changed));
+    }
   }
 
   /**
@@ -434,19 +438,44 @@ public final class SaveCapture implements AutoCloseable {
     } else if (packed && copy.diff().isEmpty()) {
       bytes = SparseFiles.dataBytes(files.path(name, Form.PLAIN));
       // Counting the zeros of a reflink costs a read, so it is done only if space is short.
-      if (Packs.maxBytes(bytes) > files.directory().toFile().getUsableSpace()) {
+      if (!files.reservations.disk().fits(Packs.maxBytes(bytes))) {
         bytes = Objects.requireNonNull(sources.get(name)).nonZeroBytes();
       }
+    }
+    if (isSnapshot(name) && !fitsDisk(bytes)) {
+      freeSnapshot(Objects.requireNonNull(sources.get(name)));
     }
     return space.tryReserve(name, copy.diff().map(JournalMessages::ranges), bytes);
   }
 
-  /** A copy that fills the disk would make the writes of running guests fail. */
-  private void makeRoomForCopy(long bytes) throws IOException {
+  /** Whether the agent has had the VMM write a file, and deletes it after the save. */
+  private boolean isSnapshot(String name) {
+    return plan.input().call().usesVmm()
+        && plan.files().stream()
+            .anyMatch(file ->
+                file.name().equals(name)
+                    && file.source().startsWith(VmDirectoryInventory.SNAPSHOT_PREFIX))
+        && !isDisk(name);
+  }
+
+  /** Empties a snapshot that has been copied, and keeps its space for the pack. */
+  private void freeSnapshot(VmFile snapshot) throws IOException {
+    files.reservations.disk().add(snapshot.dataBytes());
+    snapshot.truncate();
+    snapshot.flush();
+  }
+
+  /**
+   * Reserves the space for a copy, because one that fills the disk would make the writes of running
+   * guests fail. Its pack needs as much again, but can take the place of a snapshot.
+   */
+  private DiskSpace reserveCopy(String name, long bytes) throws IOException {
     grow(bytes);
-    if (!files.tryFreeDisk(2 * bytes)) {
-      throw JournalFiles.noSpace(files.directory());
-    }
+    long needed = isSnapshot(name) ? bytes : 2 * bytes;
+    files.reservations.freeDisk(needed);
+    DiskSpace disk = files.reservations.disk();
+    return (disk.fits(needed) ? disk.tryTake(bytes) : Optional.<DiskSpace>empty())
+        .orElseThrow(() -> JournalFiles.noSpace(files.directory()));
   }
 
   /** Whether a copy fits without evicting anything. */
@@ -456,7 +485,7 @@ public final class SaveCapture implements AutoCloseable {
 
   /** The upload of a copy needs as much space again. */
   private boolean fitsDisk(long bytes) {
-    return files.fitOnDisk(2 * bytes);
+    return files.reservations.disk().fits(2 * bytes);
   }
 
   /**

@@ -4,21 +4,36 @@ import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.manifest.VmFileRole;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SnapshotFile;
-import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** A request with all that validation needs to know about the VM's directory. */
+/**
+ * A call with all that the agent has added: the disks and options of the VM, and what is in its
+ * directory.
+ *
+ * @param call as it was sent, which a replay must repeat
+ * @param claim the owner's
+ * @param omit what the caller or the agent leaves out on purpose
+ * @param leftOut what may be a disk, and is neither saved nor omitted
+ * @param requires what a host needs to resume the save
+ * @param set how the save is registered, without its files and ancestors
+ */
 public record SaveInput(
-    SaveRequest request,
+    SaveCall call,
+    Claim claim,
     VmDirectoryInventory inventory,
     List<SaveFile> files,
-    UnsavableEntries unsavable) {
+    UnsavableEntries unsavable,
+    List<String> omit,
+    List<String> leftOut,
+    String vmm,
+    Map<String, String> requires,
+    CreateSetRequest set) {
   /**
    * Throws unless all files of the save are regular files.
    *
@@ -34,41 +49,27 @@ public record SaveInput(
     VmDirectoryInventory inventory = VmDirectoryInventory.read(directory, record, named);
     UnsavableEntries unsavable =
         UnsavableEntries.find(directory, inventory, call.request().getOmitList());
-    return of(directory, inventory, claim, call, named, unsavable);
+    return new SaveVmAdapter(call, named, inventory).complete(directory, claim, unsavable);
   }
 
   /** Looks at the files again, but spares a paused guest another search of the subdirectories. */
-  public SaveInput readAgain(VmFiles directory, Claim claim, List<SnapshotFile> named)
-      throws IOException {
+  public SaveInput readAgain(VmFiles directory, List<SnapshotFile> named) throws IOException {
     VmDirectoryInventory now = VmDirectoryInventory.read(directory, record(), named);
-    return of(directory, now, claim, request.call(), named, unsavable);
-  }
-
-  private static SaveInput of(
-      VmFiles directory,
-      VmDirectoryInventory inventory,
-      Claim claim,
-      SaveCall call,
-      List<SnapshotFile> named,
-      UnsavableEntries unsavable)
-      throws IOException {
-    SaveRequest request = new SaveVmAdapter(call, named, inventory).request(claim);
-    request.check();
-    List<SaveFile> files = new ArrayList<>();
-    for (SnapshotFile file : request.files()) {
-      String source = SaveRequest.sourceOf(file);
-      VmFile opened = directory.file(source);
-      files.add(
-          new SaveFile(
-              file,
-              inventory.find(source).orElseThrow(opened::changed),
-              request.roles().getOrDefault(file.getName(), VmFileRole.UNKNOWN)));
-    }
-    return new SaveInput(request, inventory, List.copyOf(files), unsavable);
+    return new SaveVmAdapter(call, named, now).complete(directory, claim, unsavable);
   }
 
   public SaveInput withRecord(DirectoryRecord record) {
-    return new SaveInput(request, inventory.withRecord(record), files, unsavable);
+    return new SaveInput(
+        call,
+        claim,
+        inventory.withRecord(record),
+        files,
+        unsavable,
+        omit,
+        leftOut,
+        vmm,
+        requires,
+        set);
   }
 
   public DirectoryRecord record() {
@@ -77,6 +78,16 @@ public record SaveInput(
 
   public List<SaveFile> with(VmFileRole role) {
     return files.stream().filter(file -> file.role() == role).toList();
+  }
+
+  /** Whether it includes or omits a file explicitly. */
+  public boolean mentions(String name) {
+    return omit.contains(name) || files.stream().anyMatch(file -> file.name().equals(name));
+  }
+
+  /** The files as the caller or the agent has named them. */
+  public List<SnapshotFile> requested() {
+    return files.stream().map(SaveFile::requested).toList();
   }
 
   /** Memory and state. */

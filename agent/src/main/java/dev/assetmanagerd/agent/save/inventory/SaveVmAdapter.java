@@ -6,17 +6,24 @@ import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.image.Ext4Header;
 import dev.assetmanagerd.manifest.HostProperties;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.manifest.VmFileRole;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.FileUses;
+import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.set.v1.SnapshotNote;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import dev.assetmanagerd.vm.v1.VmOptions;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -40,7 +47,9 @@ final class SaveVmAdapter {
     this.record = inventory.record();
   }
 
-  SaveRequest request(Claim claim) {
+  /** Throws unless the save is well-formed, and all its files are regular files. */
+  SaveInput complete(VmFiles directory, Claim claim, UnsavableEntries unsavable)
+      throws IOException {
     Set<String> disks = inventory.disks();
     List<SnapshotFile> files = new ArrayList<>();
     Map<String, VmFileRole> roles = new LinkedHashMap<>();
@@ -72,18 +81,54 @@ final class SaveVmAdapter {
             .setSaveNumber(claim.getSaveNumber() + 1);
     set.getVmBuilder().setName(call.getName());
     set.getNoteBuilder().setCheckpoint(call.getCheckpoint()).setUses(uses);
-    return new SaveRequest(
+    Map<String, String> requires = new HashMap<>(HostProperties.machine());
+    requires.put(HostProperties.MONITOR, vmm);
+    requires.putAll(requires(options, vmm, uses.getMonitorCount() > 0));
+    requires.values().removeIf(String::isEmpty); // an empty value removes a default
+    check(files, omit, requires, set.build());
+    List<SaveFile> found = new ArrayList<>();
+    for (SnapshotFile file : files) {
+      String source = SaveFile.sourceOf(file);
+      VmFile opened = directory.file(source);
+      found.add(
+          new SaveFile(
+              file,
+              inventory.find(source).orElseThrow(opened::changed),
+              roles.getOrDefault(file.getName(), VmFileRole.UNKNOWN)));
+    }
+    return new SaveInput(
         sent,
-        record.getPath(),
-        List.copyOf(files),
-        Map.copyOf(roles),
+        claim,
+        inventory,
+        List.copyOf(found),
+        unsavable,
         List.copyOf(omit),
         leftOut(roles),
         vmm,
-        requires(options, vmm, uses.getMonitorCount() > 0),
-        set.build(),
-        claim.getRun(),
-        claim.getGrant().getUid());
+        Map.copyOf(requires),
+        set.build());
+  }
+
+  private static void check(
+      List<SnapshotFile> files,
+      List<String> omit,
+      Map<String, String> requires,
+      CreateSetRequest set) {
+    if (files.isEmpty()) {
+      throw ApiErrors.invalid(
+          "files",
+          "the VM has no writable disk, so there is nothing to save; save it while it runs (--socket), or use \"vm release\"");
+    }
+    FieldChecks.labels("labels", set.getLabelsMap());
+    SaveRequestChecks.check(set);
+    Variant.Builder variant = Variant.newBuilder().putAllRequires(requires);
+    for (SnapshotFile file : files) {
+      if (omit.contains(file.getName())) {
+        throw ApiErrors.invalid("omit", file.getName(), "is among the files to save");
+      }
+      variant.addFilesBuilder().setName(file.getName());
+    }
+    Manifests.check(Manifest.newBuilder().addVariants(variant).build());
   }
 
   private VmFileRole roleOfOwn(SnapshotFile file) {
@@ -184,7 +229,7 @@ final class SaveVmAdapter {
   /** What the save's qcow2 images refer to, except the files that the prepare has placed. */
   private List<String> backingFiles(Map<String, VmFileRole> roles) {
     Map<String, String> sources = new HashMap<>();
-    named.forEach(file -> sources.put(file.getName(), SaveRequest.sourceOf(file)));
+    named.forEach(file -> sources.put(file.getName(), SaveFile.sourceOf(file)));
     return Sets.union(roles.keySet(), record.getPlacedMap().keySet()).stream()
         .filter(name ->
             !roles.getOrDefault(name, VmFileRole.DISK).isVmmFile()

@@ -147,7 +147,7 @@ public record VmDirectories(VmDirectoryRecords records, FilePlacer placement) {
       VmDirectoryInventory inventory = VmDirectoryInventory.read(directory, record, named);
       return !inventory.unsaved().isEmpty()
           || named.stream()
-              .map(SaveRequest::sourceOf)
+              .map(SaveFile::sourceOf)
               .anyMatch(name -> inventory.find(name).isPresent() && !inventory.isSaved(name));
     }
   }

@@ -47,7 +47,7 @@ public record VmDirectoryInventory(
     Set<String> names = new TreeSet<>(List.of(Manifests.FILE_NAME, VmSettingsFile.NAME));
     names.addAll(record.getPlacedMap().keySet());
     record.getLast().getVariant().getFilesList().forEach(file -> names.add(file.getName()));
-    named.stream().limit(Manifests.MAX_FILES).map(SaveRequest::sourceOf).forEach(names::add);
+    named.stream().limit(Manifests.MAX_FILES).map(SaveFile::sourceOf).forEach(names::add);
     ImmutableSortedMap.Builder<String, VmFileInfo> files = ImmutableSortedMap.naturalOrder();
     List<String> others = new ArrayList<>();
     Set<String> found = new TreeSet<>(listed);

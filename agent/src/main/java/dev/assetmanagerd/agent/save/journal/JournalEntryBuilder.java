@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent.save.journal;
 
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
-import dev.assetmanagerd.agent.save.inventory.SaveRequest;
+import dev.assetmanagerd.agent.save.inventory.SaveInput;
 import dev.assetmanagerd.agent.save.validate.PlannedSaveFile;
 import dev.assetmanagerd.agent.save.validate.SavePlan;
 import dev.assetmanagerd.agent.v1.KnownSet;
@@ -23,7 +23,7 @@ public final class JournalEntryBuilder {
 
   /** Describes a save whose files are not copied yet, so that the cluster can be asked about it. */
   public static SaveEntry planned(SaveReceipt receipt, SavePlan plan) {
-    SaveRequest request = plan.request();
+    SaveInput input = plan.input();
     CreateSetRequest set = registration(receipt, plan);
     SaveEntry.Builder entry =
         SaveEntry.newBuilder()
@@ -38,18 +38,18 @@ public final class JournalEntryBuilder {
     Warnings.add(entry.getResponseBuilder(), plan.warnings());
     // Entries of PublishSnapshot have these only here, so all readers use this field.
     entry
-        .setSave(request.call().request())
-        .setSocket(request.call().socket())
-        .setRun(request.run())
+        .setSave(input.call().request())
+        .setSocket(input.call().socket())
+        .setRun(input.claim().getRun())
         .getRequestBuilder()
-        .setDirectory(request.directory())
+        .setDirectory(input.record().getPath())
         .setVm(set.getVm())
-        .addAllFiles(request.files());
+        .addAllFiles(input.requested());
     return entry.build();
   }
 
   private static CreateSetRequest registration(SaveReceipt receipt, SavePlan plan) {
-    CreateSetRequest.Builder set = plan.request().set().toBuilder().setId(receipt.token());
+    CreateSetRequest.Builder set = plan.input().set().toBuilder().setId(receipt.token());
     set.getNoteBuilder().setHostKernel(HostProperties.kernel());
     return set.setPublication(receipt.token())
         .setKeepProofs(true)
@@ -70,7 +70,7 @@ public final class JournalEntryBuilder {
         .addAllProofs(plan.origin().getProofsList())
         .setVariant(
             Variant.newBuilder()
-                .putAllRequires(plan.request().allRequirements())
+                .putAllRequires(plan.input().requires())
                 .addAllFiles(Lists.transform(plan.files(), PlannedSaveFile::file)))
         .build();
   }
@@ -110,11 +110,11 @@ public final class JournalEntryBuilder {
 
   /** The VM whose data a save has. Another VM may have taken its name. */
   private static String uidOf(SavePlan plan, CheckSnapshotResponse verdict) {
-    if (!plan.request().uid().isEmpty()) {
-      return plan.request().uid();
+    if (!plan.input().claim().getGrant().getUid().isEmpty()) {
+      return plan.input().claim().getGrant().getUid();
     }
     SnapshotDetails parent = plan.parent().getInfo();
-    return parent.getVm().getName().equals(plan.request().set().getVm().getName())
+    return parent.getVm().getName().equals(plan.input().set().getVm().getName())
         ? parent.getUid()
         : verdict.getUid();
   }

@@ -11,6 +11,7 @@ import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
 import dev.assetmanagerd.agent.v1.SaveEntry.Linked;
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
@@ -45,7 +46,6 @@ import org.slf4j.LoggerFactory;
  * needs neither the cluster nor the rest of the cache. Thread-safe.
  */
 public final class PendingSaveFiles {
-  private static final long GUEST_MARGIN_BYTES = 64 << 20;
 
   private static final Logger log = LoggerFactory.getLogger(PendingSaveFiles.class);
 
@@ -245,24 +245,11 @@ public final class PendingSaveFiles {
   /** Takes space on the disk for a file that is written later. Returns false if there is none. */
   public boolean tryReserve(String name, Form form, long bytes) throws IOException {
     Path file = path(name, form);
-    return tryFreeDisk(bytes - file.toFile().length()) && Preallocation.tryAllocate(file, bytes);
-  }
-
-  /** Evicts what it must, so that so many more bytes {@linkplain #fitOnDisk fit}. */
-  public boolean tryFreeDisk(long bytes) {
-    reservations.freeDisk(withMargin(bytes));
-    return fitOnDisk(bytes);
-  }
-
-  /** Whether so many more bytes leave room for running guests, which may share the disk. */
-  public boolean fitOnDisk(long bytes) {
-    return withMargin(bytes) <= directory.toFile().getUsableSpace();
-  }
-
-  private long withMargin(long bytes) {
-    return bytes <= 0
-        ? 0
-        : bytes + Math.min(GUEST_MARGIN_BYTES, directory.toFile().getTotalSpace() / 100);
+    long missing = bytes - file.toFile().length();
+    reservations.freeDisk(missing);
+    try (DiskSpace space = reservations.disk().tryTake(missing).orElse(null)) {
+      return space != null && Preallocation.tryAllocate(file, bytes);
+    }
   }
 
   public DiffCopy diff(SaveEntry entry, String name) {

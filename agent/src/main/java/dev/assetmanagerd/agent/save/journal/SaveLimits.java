@@ -3,7 +3,6 @@ package dev.assetmanagerd.agent.save.journal;
 import dev.assetmanagerd.packing.PackThreads;
 import dev.assetmanagerd.packing.ParallelFiles;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.atomic.AtomicLong;
 
 /** The limits that all saves of one agent share. Thread-safe. */
 public final class SaveLimits {
@@ -11,9 +10,6 @@ public final class SaveLimits {
   public final ParallelFiles copying;
   public final ParallelFiles packing;
   public final ParallelFiles hashing;
-
-  /** What the optional merges of all running uploads may write. */
-  public final AtomicLong mergingBytes = new AtomicLong();
 
   /** Connections to the bucket beyond each upload's own. The limit bounds their buffers. */
   public final Semaphore extraConnections = new Semaphore(24);

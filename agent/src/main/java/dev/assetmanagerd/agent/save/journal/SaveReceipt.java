@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.save.journal;
 
+import dev.assetmanagerd.call.CallScope;
 import java.time.Instant;
 import java.util.Map;
 
@@ -11,4 +12,10 @@ import java.util.Map;
  * @param headers those that identify the caller to the cluster
  */
 public record SaveReceipt(
-    String token, Instant time, String callerKey, Map<String, String> headers) {}
+    String token, Instant time, String callerKey, Map<String, String> headers) {
+  /** Returns the current caller's name with its idempotency key; empty without a key. */
+  public static String currentCallerKey() {
+    CallScope scope = CallScope.current();
+    return scope.idempotencyKey().map(given -> scope.callerName() + " " + given).orElse("");
+  }
+}

@@ -4,6 +4,7 @@ import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFile;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.host.files.BlobsInUse;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.LayerStack;
@@ -21,7 +22,6 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -156,16 +156,14 @@ final class LayerMergeOptions {
   /** Running guests may share the disk, so a merge that can wait must not fill it. */
   private Optional<TemporaryPacks> rewrite(long bytes, LayerPacker.Attempt<TemporaryPacks> attempt)
       throws IOException {
+    DiskSpace disk = file.files().reservations.disk();
     if (mustMerge()) {
-      return attempt.run();
+      try (DiskSpace _ = disk.take(bytes)) {
+        return attempt.run();
+      }
     }
-    AtomicLong mergingBytes = file.journal().limits().mergingBytes;
-    long all = mergingBytes.addAndGet(bytes);
-    try {
-      return all + Math.min(all, MAX_HEADROOM_BYTES)
-              <= file.files().directory().toFile().getUsableSpace()
-          ? attempt.run()
-          : Optional.empty();
+    try (DiskSpace space = disk.tryTake(bytes + Math.min(bytes, MAX_HEADROOM_BYTES)).orElse(null)) {
+      return space == null ? Optional.empty() : attempt.run();
     } catch (InterruptedIOException e) {
       throw e;
     } catch (IOException e) {
@@ -175,8 +173,6 @@ final class LayerMergeOptions {
           file.entry().getSet().getId(),
           e.toString());
       return Optional.empty();
-    } finally {
-      mergingBytes.addAndGet(-bytes);
     }
   }
 

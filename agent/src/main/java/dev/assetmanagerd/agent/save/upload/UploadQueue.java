@@ -361,6 +361,14 @@ public final class UploadQueue implements AutoCloseable {
         Map.of("save_id", entry.getSet().getId()));
   }
 
+  /** Whether an upload is running or about to, so that it will soon free space. */
+  public synchronized boolean isUploading() {
+    wake();
+    return cluster.isConnected()
+        && jobs.values().stream()
+            .anyMatch(job -> job.problem.isEmpty() && job.blockers().findAny().isEmpty());
+  }
+
   /** Why a save is not durable yet; empty if nothing has failed. */
   public synchronized String problem(SaveEntry entry) {
     UploadJob job = jobs.get(entry.getNumber());

@@ -39,7 +39,7 @@ final class SaveFileSelector {
     history.input().files().forEach(file -> files.add(requested(file)));
     history.inheritable().forEach(file -> ofOrigin(file).ifPresent(files::add));
     // The VM has its settings as a disk, so it cannot resume without them.
-    if (!history.request().mentions(VmSettingsFile.NAME)
+    if (!history.input().mentions(VmSettingsFile.NAME)
         && files.stream().noneMatch(file -> file.name().equals(VmSettingsFile.NAME))) {
       inventory
           .find(VmSettingsFile.NAME)

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.agent.save.validate;
 
-import dev.assetmanagerd.agent.save.inventory.SaveRequest;
+import dev.assetmanagerd.agent.save.inventory.SaveInput;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.api.v1.Asset;
@@ -15,7 +15,7 @@ import java.util.List;
  * @param nextRecord the directory's record once the save is accepted, except for the save itself
  */
 public record SavePlan(
-    SaveRequest request,
+    SaveInput input,
     KnownSet parent,
     KnownSet origin,
     List<PlannedSaveFile> files,

@@ -25,7 +25,7 @@ public final class SaveValidator {
     List<PlannedSaveFile> files = selection.files();
     SaveVmRules.requireNothingLeftOut(history, files);
     return new SavePlan(
-        history.request(),
+        history.input(),
         history.parent(),
         history.origin(),
         files,
@@ -39,11 +39,11 @@ public final class SaveValidator {
     DirectoryRecord record = history.record();
     DirectoryRecord.Builder next =
         record.toBuilder()
-            .setPath(input.request().directory())
+            .setPath(input.record().getPath())
             .setSequence(record.getSequence() + 1)
             .setMonitor(history.vmm())
             .putAllPublished(input.stamps());
-    if (input.request().call().usesVmm()) {
+    if (input.call().usesVmm()) {
       // A snapshot that the caller has saved earlier stays saved, although its names are taken now.
       for (String source :
           Iterables.filter(record.getVmmSourcesList(), input.inventory()::isSaved)) {

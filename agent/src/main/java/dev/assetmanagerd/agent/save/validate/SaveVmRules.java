@@ -55,7 +55,7 @@ final class SaveVmRules {
           "files: the disk %s has 0 bytes; name it in omit (--omit) to save the VM without this disk",
           file.name());
     }
-    SaveCall call = history.request().call();
+    SaveCall call = history.input().call();
     if (!file.role().isVmmFile() || call.usesVmm()) {
       return;
     }
@@ -73,8 +73,8 @@ final class SaveVmRules {
 
   static void requireNothingLeftOut(SaveWithAncestors history, List<PlannedSaveFile> planned) {
     SaveInput input = history.input();
-    if (!input.request().leftOut().isEmpty()) {
-      String name = input.request().leftOut().getFirst();
+    if (!input.leftOut().isEmpty()) {
+      String name = input.leftOut().getFirst();
       throw rejected(
           ErrorReason.FILE_NOT_SAVED, "files: " + whyLeftOut(name, input.inventory()), name);
     }
@@ -87,7 +87,7 @@ final class SaveVmRules {
     }
     if (!input.record().hasLast()
         && input.inventory().find(Manifests.FILE_NAME).isPresent()
-        && !input.request().mentions(Manifests.FILE_NAME)) {
+        && !input.mentions(Manifests.FILE_NAME)) {
       throw rejected(
           ErrorReason.FILE_NOT_SAVED,
           "files: the agent has no record of the set in the directory, so no file is inherited; name %s in omit (--omit)",
@@ -99,7 +99,7 @@ final class SaveVmRules {
     missing.addAll(
         history.parent().getVariant().getFilesList().stream().map(SetFile::getName).toList());
     planned.forEach(file -> missing.remove(file.name()));
-    missing.removeIf(name -> input.isSource(name) || input.request().mentions(name));
+    missing.removeIf(name -> input.isSource(name) || input.mentions(name));
     if (!missing.isEmpty()) {
       throw rejected(
           ErrorReason.FILE_NOT_SAVED,
@@ -122,7 +122,7 @@ final class SaveVmRules {
         "the directory %s has "
             + VmFiles.MAX_LISTED
             + " entries or more, so the agent may overlook a file that the VM needs. Remove entries, or declare each new disk (--disk) and name that directory in omit (--omit)";
-    if (!input.request().call().usesVmm()) {
+    if (!input.call().usesVmm()) {
       throw rejected(ErrorReason.FILE_NOT_SAVED, "files: " + text, name);
     }
     return List.of(WarningReason.FILE_NOT_SAVED.of(quoting(text, name), Map.of("file", name)));
@@ -152,7 +152,7 @@ final class SaveVmRules {
             && JournalMessages.file(input.record().getPrepared(), file.name()).isEmpty();
     if (file.is(Trait.BLANK)
         && (unusedNewDisk || file.name().equals(VmSettingsFile.NAME))
-        && !input.request().omit().contains(file.name())) {
+        && !input.omit().contains(file.name())) {
       throw rejected(
           ErrorReason.FILE_INCOMPLETE,
           "files: %s has lost its content, possibly in a power failure. Repeat the"

@@ -4,7 +4,6 @@ import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.inventory.SaveFile;
 import dev.assetmanagerd.agent.save.inventory.SaveInput;
-import dev.assetmanagerd.agent.save.inventory.SaveRequest;
 import dev.assetmanagerd.agent.save.inventory.VmFileInfo;
 import dev.assetmanagerd.agent.save.inventory.VmFileInfo.Trait;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
@@ -43,7 +42,7 @@ public record SaveWithAncestors(SaveInput input, KnownSet parent, KnownSet origi
     DirectoryRecord found = input.record();
     DirectoryRecord.Builder fresh =
         DirectoryRecord.newBuilder()
-            .setPath(input.request().directory())
+            .setPath(input.record().getPath())
             .setIdentity(found.getIdentity())
             .setInstance(found.getInstance())
             .setSequence(found.getSequence());
@@ -54,13 +53,9 @@ public record SaveWithAncestors(SaveInput input, KnownSet parent, KnownSet origi
     return input.record();
   }
 
-  SaveRequest request() {
-    return input.request();
-  }
-
   /** The VMM that the caller has named last. */
   String vmm() {
-    return Stream.of(request().vmm(), record().getMonitor())
+    return Stream.of(input.vmm(), record().getMonitor())
         .filter(text -> !text.isEmpty())
         .findFirst()
         .orElse(parent.getVariant().getRequiresOrDefault(HostProperties.MONITOR, ""));
@@ -81,7 +76,7 @@ public record SaveWithAncestors(SaveInput input, KnownSet parent, KnownSet origi
   /** The files of the origin that a save includes without being told. */
   List<SetFile> inheritable() {
     return origin.getVariant().getFilesList().stream()
-        .filter(file -> !request().mentions(file.getName()))
+        .filter(file -> !input.mentions(file.getName()))
         .filter(file -> Manifests.isInherited(file) || (!file.getShared() && !isWritable(file)))
         .toList();
   }

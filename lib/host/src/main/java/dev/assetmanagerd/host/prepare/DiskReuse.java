@@ -32,6 +32,9 @@ import org.slf4j.LoggerFactory;
 record DiskReuse(AssetFiles files, FilePlacer placement) {
   private static final Logger log = LoggerFactory.getLogger(DiskReuse.class);
 
+  /** Nobody had the disk open before it was read, so only a child of this process is expected. */
+  private static final Duration READ_CLOSE_TIMEOUT = Duration.ofSeconds(5);
+
   /** The disk stays open until it is placed, because the VM's user may still reach it. */
   private record KeptDisk(Path path, Runnable release) implements LocalBlob {
     @Override
@@ -65,7 +68,7 @@ record DiskReuse(AssetFiles files, FilePlacer placement) {
       if (disk.sizeBytes() == file.getSizeBytes()
           && disk.linkIfUnused(link, directory.owner())
           && hasSavedBytes(link, set, file, new PageHashTableCache(cache, files.packs()), timeout)
-          && disk.isUnused()
+          && disk.awaitClose(READ_CLOSE_TIMEOUT) == VmFile.Use.UNUSED
           && Files.getLastModifiedTime(link).to(TimeUnit.NANOSECONDS) == disk.modifiedNanos()) {
         LocalBlob kept = new KeptDisk(link, VmFile.keepOpen(link));
         link = null;
