@@ -206,7 +206,10 @@ final class RaftEngine {
               callbacks,
               shedding,
               new OutcomeSizes(
-                  applyThread.history, () -> registry.read(OutcomeSizes.Scan::of), callbacks));
+                  applyThread.history,
+                  () -> registry.read(OutcomeSizes.Scan::of),
+                  command -> registry.read(view -> OutcomeSizes.leasedAssetBytes(view, command)),
+                  callbacks));
       leadership = new LeadershipNotifier(raft, applied, listener);
       leaderTasks = new LeaderTasks(raft, registry, log, entryFactory, evidence, lineage);
       freshness = new ReplicaStaleness(raft, leaderReads, applied, clock);

@@ -6,6 +6,7 @@ import io.grpc.Deadline;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
@@ -22,6 +23,8 @@ final class PendingCommand {
   private final int bytes;
   private final Deadline deadline;
   private final boolean hereOnly;
+  private volatile boolean largeOutcome;
+  private final long queuedNanos = System.nanoTime();
   private final CompletableFuture<CommittedOutcome> future = new CompletableFuture<>();
   private final AtomicReference<State> state = new AtomicReference<>(State.WAITING);
 
@@ -49,6 +52,23 @@ final class PendingCommand {
 
   boolean hereOnly() {
     return hereOnly;
+  }
+
+  /** Records whether the outcome is known to be large, before the command is queued. */
+  PendingCommand withLargeOutcome(boolean large) {
+    largeOutcome = large;
+    return this;
+  }
+
+  boolean largeOutcome() {
+    return largeOutcome;
+  }
+
+  /** Whether the command has less time left than it has waited since a moment. */
+  boolean isLate(long sinceNanos) {
+    long now = System.nanoTime();
+    return deadline.timeRemaining(TimeUnit.NANOSECONDS)
+        < Math.min(now - queuedNanos, now - sinceNanos);
   }
 
   CompletableFuture<CommittedOutcome> future() {

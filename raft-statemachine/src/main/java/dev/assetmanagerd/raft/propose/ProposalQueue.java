@@ -24,6 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,7 +44,8 @@ import org.jspecify.annotations.Nullable;
  * future completes by its deadline.
  *
  * <p>Applying a large command can take as long as a thousand small ones. So it is sent alone, and
- * small commands overtake the large ones that wait.
+ * small commands overtake the large ones that wait. A caller's command that has used half of its
+ * time waiting for other batches is refused, because its outcome would probably come too late.
  *
  * <p>Thread-safe.
  */
@@ -123,6 +125,14 @@ public final class ProposalQueue {
   @GuardedBy("this")
   private boolean closed;
 
+  /** When commands last had to wait for a leader, and not for other batches. */
+  @GuardedBy("this")
+  private long leaderlessNanos = System.nanoTime();
+
+  /** The leader that accepted commands at the last attempt to send, if any. */
+  @GuardedBy("this")
+  private @Nullable String lastAccepting;
+
   /**
    * @param executor sends delayed batches, because an append may block on a Ratis lock and the
    *     timer thread must not
@@ -153,8 +163,11 @@ public final class ProposalQueue {
     if (refusal != null) {
       return CompletableFuture.failedFuture(refusal);
     }
+    PendingCommand pending = new PendingCommand(command, deadline, false);
     CompletableFuture<CommittedOutcome> outcome =
-        propose(List.of(command), deadline, false).getFirst();
+        outcomes
+            .leasesLargeAsset(command)
+            .thenCompose(large -> submit(List.of(pending.withLargeOutcome(large))).getFirst());
     shedding.watch(outcome);
     return outcome;
   }
@@ -164,7 +177,8 @@ public final class ProposalQueue {
    * node is not the leader and nothing was proposed.
    */
   public CompletableFuture<ProposeResponse> proposeHere(List<Command> commands, Deadline deadline) {
-    List<CompletableFuture<CommittedOutcome>> results = propose(commands, deadline, true);
+    List<CompletableFuture<CommittedOutcome>> results =
+        submit(commands.stream().map(one -> new PendingCommand(one, deadline, true)).toList());
     return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
         .handle((done, failure) -> ProposalResults.combine(results, failure != null));
   }
@@ -234,12 +248,7 @@ public final class ProposalQueue {
     left.forEach(pending -> pending.fail(stopping()));
   }
 
-  private List<CompletableFuture<CommittedOutcome>> propose(
-      List<Command> commands, Deadline deadline, boolean hereOnly) {
-    List<PendingCommand> added = new ArrayList<>(commands.size());
-    for (Command command : commands) {
-      added.add(new PendingCommand(command, deadline, hereOnly));
-    }
+  private List<CompletableFuture<CommittedOutcome>> submit(List<PendingCommand> added) {
     ClusterUnavailableException refusal = enqueue(added);
     for (PendingCommand pending : added) {
       if (refusal != null) {
@@ -280,17 +289,24 @@ public final class ProposalQueue {
   private void pump() {
     while (true) {
       List<PendingCommand> misdirected = List.of();
+      List<PendingCommand> late = List.of();
       List<PendingCommand> batch = List.of();
       String leader = raft.leaderId();
       boolean here = raft.self().equals(leader);
       boolean ready = here ? raft.leadingReady() : leader != null;
       synchronized (this) {
         if (!here) {
-          misdirected = takeMisdirected();
+          misdirected = takeAll(PendingCommand::hereOnly);
         }
         boolean held = here && holds > 0;
+        String accepting = ready && !held && !pumpScheduled ? leader : null;
+        if (accepting == null || !accepting.equals(lastAccepting)) {
+          leaderlessNanos = System.nanoTime();
+        }
+        lastAccepting = accepting;
         if (!waiting.isEmpty() && !closed && !held && maySend(leader)) {
           if (ready && !pumpScheduled) {
+            late = takeLate();
             batch = takeBatch(leader);
           } else {
             shedding.forget();
@@ -299,6 +315,10 @@ public final class ProposalQueue {
         }
       }
       misdirected.forEach(pending -> pending.fail(new NotLeaderException(leader)));
+      late.forEach(pending ->
+          pending.fail(
+              new ClusterUnavailableException(
+                  Reason.OVERLOADED, false, "other writes have delayed this one for too long")));
       if (batch.isEmpty()) {
         return;
       }
@@ -342,11 +362,19 @@ public final class ProposalQueue {
   }
 
   @GuardedBy("this")
-  private List<PendingCommand> takeMisdirected() {
-    List<PendingCommand> taken = waiting.stream().filter(PendingCommand::hereOnly).toList();
-    waiting.removeIf(PendingCommand::hereOnly);
+  private List<PendingCommand> takeAll(Predicate<PendingCommand> wanted) {
+    List<PendingCommand> taken = new ArrayList<>();
+    waiting.removeIf(pending -> wanted.test(pending) && taken.add(pending));
     waitingBytes -= taken.stream().mapToLong(PendingCommand::bytes).sum();
     return taken;
+  }
+
+  /** A follower's batch succeeds or fails as a whole, and the leader's jobs are never refused. */
+  @GuardedBy("this")
+  private List<PendingCommand> takeLate() {
+    long since = leaderlessNanos;
+    return takeAll(pending ->
+        !pending.hereOnly() && pending.command().getOnlyInTerm() == 0 && pending.isLate(since));
   }
 
   /** Returns the oldest command alone if it is large and may be sent, or else small ones. */
@@ -407,7 +435,9 @@ public final class ProposalQueue {
   }
 
   private static boolean isLarge(PendingCommand pending, long outcomeBytes) {
-    return pending.bytes() > SMALL_COMMAND_BYTES || outcomeBytes > SMALL_OUTCOME_BYTES;
+    return pending.largeOutcome()
+        || pending.bytes() > SMALL_COMMAND_BYTES
+        || outcomeBytes > SMALL_OUTCOME_BYTES;
   }
 
   @GuardedBy("this")

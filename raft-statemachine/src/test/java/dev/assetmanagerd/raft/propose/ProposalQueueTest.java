@@ -11,6 +11,8 @@ import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.raft.TestCommands;
 import dev.assetmanagerd.raft.apply.ChangeHistory;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.raft.base.PeerLink;
 import dev.assetmanagerd.raft.base.RaftView;
 import dev.assetmanagerd.raft.base.Timers;
@@ -35,6 +37,7 @@ class ProposalQueueTest {
   private record Batch(String leader, int commands) {}
 
   private final List<Batch> batches = new CopyOnWriteArrayList<>();
+  private final List<CompletableFuture<ProposeResponse>> answers = new CopyOnWriteArrayList<>();
   private final Timers timers = new Timers("test");
   private final ChangeHistory history = new ChangeHistory(System::nanoTime);
   private volatile OutcomeSizes.Scan scan = new OutcomeSizes.Scan(5, 100);
@@ -47,7 +50,11 @@ class ProposalQueueTest {
           timers,
           Runnable::run,
           new LoadShedder(Duration.ofSeconds(1), System::nanoTime),
-          new OutcomeSizes(history, () -> scan, Runnable::run));
+          new OutcomeSizes(
+              history,
+              () -> scan,
+              command -> command.getAcquireAsset().getAssetId().equals("large") ? LARGE_BYTES : 100,
+              Runnable::run));
 
   @AfterEach
   void close() {
@@ -127,14 +134,57 @@ class ProposalQueueTest {
     assertThat(batches).extracting(Batch::commands).containsExactlyInAnyOrder(1, 1, 2);
   }
 
+  @Test
+  void leaseOnASmallAssetOvertakesThoseOnLargeAssets() {
+    history.add(6, List.of(Change.newBuilder().setId("x".repeat(LARGE_BYTES)).build()));
+    for (int i = 0; i < 200; i++) {
+      var _ = queue.propose(lease("large"), Deadline.after(1, TimeUnit.HOURS));
+    }
+    await().until(() -> batches.size() == 2);
+
+    var _ = queue.propose(lease("small"), Deadline.after(1, TimeUnit.HOURS));
+
+    await().until(() -> batches.size() == 3);
+    assertThat(batches).extracting(Batch::commands).containsOnly(1);
+  }
+
+  @Test
+  void commandThatOtherBatchesHaveDelayedForHalfOfItsTimeIsNotSent() {
+    for (int i = 1; i <= 4; i++) {
+      int sent = i;
+      propose();
+      await().until(() -> batches.size() == sent);
+    }
+    Deadline deadline = Deadline.after(2, TimeUnit.SECONDS);
+    var late = queue.propose(lease("a"), deadline);
+    await()
+        .pollInterval(Duration.ofMillis(10))
+        .until(() -> deadline.timeRemaining(TimeUnit.MILLISECONDS) < 500);
+
+    answers
+        .getFirst()
+        .completeExceptionally(new ClusterUnavailableException(Reason.DEADLINE, true, "lost"));
+
+    await().until(late::isDone);
+    assertThat(late.exceptionNow())
+        .isInstanceOfSatisfying(
+            ClusterUnavailableException.class, e -> assertThat(e.outcomeUnknown()).isFalse());
+    assertThat(batches).hasSize(4);
+  }
+
+  private static Command lease(String assetId) {
+    return Command.newBuilder()
+        .setAcquireAsset(AcquireAsset.newBuilder().setAssetId(assetId))
+        .build();
+  }
+
   private void assertOutcomesFit() {
     assertThat(largestBatchOfLeases())
         .isBetween(10, ProposalQueue.BATCH_OUTCOME_BYTES_MAX / LARGE_BYTES);
   }
 
   private int largestBatchOfLeases() {
-    Command lease =
-        Command.newBuilder().setAcquireAsset(AcquireAsset.newBuilder().setAssetId("a")).build();
+    Command lease = lease("a");
     leader = null;
     for (int i = 0; i < 3000; i++) {
       var _ = queue.propose(lease, Deadline.after(1, TimeUnit.HOURS));
@@ -166,8 +216,10 @@ class ProposalQueueTest {
         PeerLink.class,
         (proxy, method, arguments) -> {
           int commands = ((ProposeRequest) arguments[1]).getCommandsCount();
+          var answer = new CompletableFuture<ProposeResponse>();
+          answers.add(answer);
           batches.add(new Batch((String) arguments[0], commands));
-          return new CompletableFuture<ProposeResponse>();
+          return answer;
         });
   }
 }
