@@ -5,20 +5,20 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import com.google.gson.annotations.SerializedName;
-import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.TimedProcess;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Runs a program such as docker-credential-ecr-login. Its output is never shown or logged. */
 final class CredentialHelper {
   private static final String PREFIX = "docker-credential-";
-  private static final int TIMEOUT_SECONDS = 30;
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private record Answer(
       @SerializedName("Username") @Nullable String user,
@@ -75,27 +75,19 @@ final class CredentialHelper {
     ProcessBuilder builder =
         new ProcessBuilder(program, "get").redirectError(ProcessBuilder.Redirect.DISCARD);
     builder.environment().keySet().removeIf(name -> name.startsWith("UNKEY_"));
-    Process helper = builder.start();
-    try {
-      try (OutputStream in = helper.getOutputStream()) {
+    try (TimedProcess helper = TimedProcess.start("the credential helper", builder, TIMEOUT)) {
+      try (OutputStream in = helper.process().getOutputStream()) {
         in.write(server.getBytes(UTF_8));
       } catch (IOException e) {
         // A helper for one registry may have ended without reading.
       }
       // An answer fits into the pipe.
-      if (!helper.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-        throw new IOException("the credential helper did not end within " + TIMEOUT_SECONDS + " s");
+      int exitCode = helper.awaitExit();
+      if (exitCode != 0) {
+        throw new IOException("exit code " + exitCode);
       }
-      if (helper.exitValue() != 0) {
-        throw new IOException("exit code " + helper.exitValue());
-      }
-      InputStream out = helper.getInputStream();
+      InputStream out = helper.process().getInputStream();
       return new String(out.readNBytes(out.available()), UTF_8);
-    } catch (InterruptedException e) {
-      throw Await.interrupted("for " + program, e);
-    } finally {
-      helper.descendants().forEach(ProcessHandle::destroyForcibly);
-      helper.destroyForcibly();
     }
   }
 }

@@ -4,12 +4,13 @@ import com.google.gson.Gson;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.base.TimedProcess;
 import dev.assetmanagerd.cli.base.CheckResults;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.text.CheckResult;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -22,6 +23,8 @@ import java.util.regex.Pattern;
 final class HostSystemdServices {
   /** Options of the JVM may make it print before and after the report. */
   private static final Pattern REPORT = Pattern.compile("(?ms)^\\{$.*^}$");
+
+  private static final Duration TIMEOUT = Duration.ofMinutes(15);
 
   /** How a program has ended, and what it has printed on both streams. */
   record Ended(int exitCode, String printed) {}
@@ -38,10 +41,12 @@ final class HostSystemdServices {
   }
 
   static Ended run(List<String> command) throws IOException, InterruptedException {
-    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-    process.getOutputStream().close();
-    String printed = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    return new Ended(process.waitFor(), printed);
+    ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
+    try (TimedProcess program = TimedProcess.start(command.getFirst(), builder, TIMEOUT)) {
+      program.process().getOutputStream().close();
+      String printed = program.readOutput();
+      return new Ended(program.awaitExit(), printed);
+    }
   }
 
   /**

@@ -109,7 +109,10 @@ public record AgentTrainingRun(Path directory) {
     warm.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     call(AgentConfig.read(agent).common());
     process.toHandle().destroy();
-    if (process.waitFor() != 0) {
+    if (!process.waitFor(TIMEOUT)) {
+      throw new IOException("the warm-up agent has not stopped");
+    }
+    if (process.exitValue() != 0) {
       throw new IOException("the warm-up agent exited with code " + process.exitValue());
     }
   }

@@ -89,7 +89,8 @@ final class InheritedSocket {
     HttpServers.start(server, address, "AGENT_PORT", parts);
     // The first connection is the only public way to Armeria's acceptor.
     try (Socket first = new Socket()) {
-      first.connect(Objects.requireNonNull(server.activePort()).localAddress());
+      first.connect(
+          Objects.requireNonNull(server.activePort()).localAddress(), (int) TIMEOUT.toMillis());
       return Await.result(found, TIMEOUT, Await::asIo);
     } catch (IOException e) {
       throw new StartException("the agent cannot reach its own port: " + e.getMessage(), e);

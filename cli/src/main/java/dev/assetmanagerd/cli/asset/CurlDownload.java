@@ -2,6 +2,7 @@ package dev.assetmanagerd.cli.asset;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.assetmanagerd.base.TimedProcess;
 import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import io.grpc.Status;
@@ -33,7 +34,7 @@ final class CurlDownload {
    * @param field names the URL in errors, which must not show its password or signature
    */
   static <T> T read(String field, String url, Reader<T> reader) throws IOException {
-    Process curl =
+    try (TimedProcess curl =
         ImportFileConverter.start(
             new ProcessBuilder(
                 "curl",
@@ -42,22 +43,22 @@ final class CurlDownload {
                 "--show-error",
                 "--location",
                 "--globoff",
+                "--speed-time", // gives up after so many seconds without a byte
+                "120",
                 "--proto-redir",
                 url.matches("(?i)https.*") ? "=https" : "=http,https",
                 url),
-            "curl");
-    try {
-      T result = reader.read(curl.getInputStream());
-      if (curl.onExit().join().exitValue() != 0) {
+            "curl")) {
+      T result = reader.read(curl.process().getInputStream());
+      if (curl.awaitExit() != 0) {
         throw new CallFailedException(
             Status.Code.FAILED_PRECONDITION,
             field
                 + ": "
-                + TextTable.shown(new String(curl.getErrorStream().readAllBytes(), UTF_8).strip()));
+                + TextTable.shown(
+                    new String(curl.process().getErrorStream().readAllBytes(), UTF_8).strip()));
       }
       return result;
-    } finally {
-      curl.destroy();
     }
   }
 }

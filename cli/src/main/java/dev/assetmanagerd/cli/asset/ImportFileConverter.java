@@ -10,6 +10,7 @@ import dev.assetmanagerd.archive.Archive;
 import dev.assetmanagerd.archive.BadImageException;
 import dev.assetmanagerd.archive.TarIndex;
 import dev.assetmanagerd.archive.TarReader;
+import dev.assetmanagerd.base.TimedProcess;
 import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.image.ImageContent;
@@ -28,6 +29,7 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -85,10 +87,11 @@ final class ImportFileConverter implements Closeable {
     return new CallFailedException(Status.Code.DATA_LOSS, "source: " + why);
   }
 
-  static Process start(ProcessBuilder program, String debianPackage) {
+  static TimedProcess start(ProcessBuilder program, String debianPackage) {
     try {
-      Process process = program.start();
-      Runtime.getRuntime().addShutdownHook(new Thread(process::destroy));
+      TimedProcess process =
+          TimedProcess.start(program.command().getFirst(), program, Duration.ofDays(1));
+      Runtime.getRuntime().addShutdownHook(new Thread(process::close));
       return process;
     } catch (IOException e) {
       throw new CallFailedException(

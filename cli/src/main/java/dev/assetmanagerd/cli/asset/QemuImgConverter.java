@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.io.MoreFiles;
+import dev.assetmanagerd.base.TimedProcess;
 import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.image.ImageContent.Format;
@@ -105,12 +106,11 @@ record QemuImgConverter(Path file, Format format) {
     if (!verb.equals("convert")) {
       words.add(source());
     }
-    Process process =
+    try (TimedProcess program =
         ImportFileConverter.start(
-            new ProcessBuilder(words).redirectErrorStream(true), "qemu-utils");
-    try (InputStream out = process.getInputStream()) {
-      String output = new String(out.readAllBytes(), UTF_8);
-      return new Result(process.onExit().join().exitValue(), output);
+            new ProcessBuilder(words).redirectErrorStream(true), "qemu-utils")) {
+      String output = program.readOutput();
+      return new Result(program.awaitExit(), output);
     }
   }
 }

@@ -1,11 +1,13 @@
 package dev.assetmanagerd.cli.base;
 
 import com.google.common.primitives.Ints;
+import dev.assetmanagerd.base.TimedProcess;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 
 /** The terminal behind a standard stream, if there is one. */
 public enum Terminal {
@@ -45,8 +47,8 @@ public enum Terminal {
                 .redirectOutput(ProcessBuilder.Redirect.INHERIT)
             : new ProcessBuilder("sh", "-c", "exec stty size <&2 2>&-")
                 .redirectError(ProcessBuilder.Redirect.INHERIT);
-    try {
-      Process process = stty.start();
+    try (TimedProcess program = TimedProcess.start("stty", stty, Duration.ofSeconds(5))) {
+      Process process = program.process();
       try (InputStream answer =
           this == OUTPUT ? process.getErrorStream() : process.getInputStream()) {
         String size = new String(answer.readAllBytes(), StandardCharsets.UTF_8).strip();

@@ -61,12 +61,8 @@ public final class SystemdNotifier implements AutoCloseable {
           var _ = thread.shutdownGracefully(0, TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         });
     var connected =
-        thread
-            .register(channel)
-            .channel()
-            .connect(new DomainSocketAddress(address(socket)))
-            .awaitUninterruptibly();
-    if (connected.isSuccess()) {
+        thread.register(channel).channel().connect(new DomainSocketAddress(address(socket)));
+    if (connected.awaitUninterruptibly(30, TimeUnit.SECONDS) && connected.isSuccess()) {
       return channel;
     }
     log.warn(

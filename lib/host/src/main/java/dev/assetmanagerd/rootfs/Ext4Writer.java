@@ -5,13 +5,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.base.Splitter;
 import dev.assetmanagerd.archive.BadImageException;
-import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.TimedProcess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.image.Ext4Header;
 import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
@@ -26,6 +27,9 @@ import java.util.stream.Stream;
  * gives the same bytes, with the same version of these programs.
  */
 public final class Ext4Writer {
+  /** The programs write whole images at the lowest priority. */
+  private static final Duration TIMEOUT = Duration.ofHours(6);
+
   /** The time in the superblock. */
   static final long TIME = 1_000_000_000;
 
@@ -183,10 +187,9 @@ public final class Ext4Writer {
     builder.environment().clear();
     builder.environment().put("MKE2FS_CONFIG", "mke2fs.conf");
     builder.environment().put("E2FSPROGS_FAKE_TIME", Long.toString(TIME));
-    Process process = builder.start();
-    try {
-      process.getOutputStream().close();
-      int exitCode = process.waitFor();
+    try (TimedProcess program = TimedProcess.start(words.getFirst(), builder, TIMEOUT)) {
+      program.process().getOutputStream().close();
+      int exitCode = program.awaitExit();
       try (Stream<String> said = Files.lines(errors, ISO_8859_1)) {
         Optional<String> error =
             said.filter(text -> !text.matches("debugfs \\d.*|\\S*nice: .*|\\s*")).findFirst();
@@ -195,10 +198,6 @@ public final class Ext4Writer {
               words.getFirst() + " has failed: " + error.orElse("exit code " + exitCode));
         }
       }
-    } catch (InterruptedException e) {
-      throw Await.interrupted("for " + words.getFirst(), e);
-    } finally {
-      process.destroyForcibly();
     }
   }
 }
