@@ -12,8 +12,10 @@ import com.google.common.collect.Sets;
 import com.google.common.io.Resources;
 import com.tngtech.archunit.ArchConfiguration;
 import com.tngtech.archunit.core.domain.Dependency;
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.JavaCodeUnitAccess;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
@@ -48,6 +50,19 @@ class BoundariesTest {
       "(java|io[.]netty|com[.]linecorp)[.].*[.](schedule|delayedExecutor)";
   private static final String WALL_CLOCK =
       "java[.].*[.](currentTimeMillis|now|(Clock|InstantSource)[.](system|tick).*|Calendar[.]getInstance)";
+
+  private static final String CONNECT_OR_START =
+      ".*[.](ProcessBuilder[.]start.*|Runtime[.]exec|Socket[.]connect|SocketChannel[.]open|URL[.]open.*"
+          + "|[a-zA-Z]*ChannelBuilder[.]for.*|HttpClient[.]new.*|HttpClients[.].*"
+          + "|client[.]WebClient[.](builder|of)|NettyNioAsyncHttpClient[.]builder|LibC[.]connect.*)";
+
+  /** Without arguments, these have no time limit. */
+  private static final String UNTIMED_WAIT =
+      "(java|io|com)[.].*(Future|FutureTask|Promise|Latch|Condition|Queue|Deque|Process|CompletionService)"
+          + "[.](get|join|await.*|sync.*|take|waitFor)[(][)]"
+          + "|.*[.]Uninterruptibles[.](get|await|take)Uninterruptibly[(][^,]*[)]"
+          + "|.*[.]Futures[.]getUnchecked[(].*|java[.]net[.]Socket[.]connect[(][^,]*[)]"
+          + "|.*[.]Await[.]FOREVER";
 
   /** Reading libraries and generated code is slow, so the rules know those classes only by name. */
   private static JavaClasses importProgram(ArchConfiguration configuration) {
@@ -305,6 +320,63 @@ class BoundariesTest {
             "server.agent.ReloadableAgent");
   }
 
+  /** Each of these gives every request or program a time limit. Use one of them. */
+  @Test
+  void onlyClassesThatSetTimeLimitsReachOtherProcesses() {
+    assertThat(usersOf(CONNECT_OR_START))
+        .containsExactlyInAnyOrder(
+            "agent.cluster.BucketProxySelector",
+            "agent.cluster.PresignedBucketClient",
+            "base.TimedProcess",
+            "build.BuilderdClient",
+            "cli.asset.DirectUpload",
+            "client.NodeClient",
+            "cluster.peer.connection.PeerConnection",
+            "dev.DevCluster",
+            "doctor.AgentChecks",
+            "doctor.NodeChecks",
+            "raft.ratis.EarlyElection",
+            "server.agent.InheritedSocket",
+            "server.agent.WarmUpCalls",
+            "storage.http.HttpExchanges",
+            "storage.s3.S3Clients",
+            // These keep a stream or a server running, and limit each wait for it.
+            "dev.DevProcess",
+            "server.AgentTrainingRun",
+            "tls.SpiffeWorkloadClient");
+  }
+
+  /**
+   * Give a new wait a timeout. The listed classes wait only for calls that have a time limit, for
+   * work in this process, or for futures that are done.
+   */
+  @Test
+  void nobodyWaitsForAnotherProcessWithoutATimeLimit() {
+    Predicate<String> untimed = Pattern.compile(UNTIMED_WAIT).asMatchPredicate();
+    String forCalls =
+        """
+        AgentChecks AnyMemberClient AutomaticFormatUpgrade BlockRangeReader BucketUpload ClusterAgentQuery
+        ClusterBootstrap ClusterClient ClusterJoin ClusterLeave DirectUpload FleetPrefetcher
+        LineageMismatchDetector LocalBuilds MemberChanges MemberStatuses ReadAhead ReplicaCheck
+        ReplicaHashCollector StoreMover StoreService SysdumpFiles
+        """;
+    String forOwnThreads =
+        """
+        BackgroundWriteback DaemonCommand DeletionWorker DevCommand ErasureReconciler FetchedFiles
+        HttpServers LostBlobCheck LowLatencyLogAppender NodeTrainingRun ReadyCopyJob RecoveryRecordMover
+        RegistryStateMachine ReplicaHashes ResumableUploadStreams SetBlobWriter SparseDigest
+        UploadSourceFile VmReconciler
+        """;
+    String neverBlocking =
+        """
+        Await CallScope InFlightFetch MemberCalls PeerProbes PendingCommand ProposalResults
+        RecoveryRecordWriter S3Calls TimeLimitedIoRunner WatchDispatcher
+        """;
+    assertThat(users(use -> untimed.test(use.getTarget().getFullName())))
+        .map(name -> name.replaceFirst(".*[.]", ""))
+        .isSubsetOf((forCalls + forOwnThreads + neverBlocking).split("\\s"));
+  }
+
   /** All other classes are given a clock, so that tests can replace it. */
   @Test
   void onlyCommandsStartupCodeAndListedClassesReadTheWallClock() {
@@ -350,9 +422,15 @@ class BoundariesTest {
   /** Returns the top-level classes that call these methods, or have a reference to one. */
   private static List<String> usersOf(String methods) {
     Predicate<String> wanted = Pattern.compile(methods).asMatchPredicate();
+    return users(use ->
+        use instanceof JavaCodeUnitAccess<?>
+            && wanted.test(use.getTargetOwner().getName() + "." + use.getName()));
+  }
+
+  private static List<String> users(Predicate<JavaAccess<?>> wanted) {
     return PROGRAM.stream()
-        .flatMap(any -> any.getCodeUnitAccessesFromSelf().stream())
-        .filter(use -> wanted.test(use.getTargetOwner().getName() + "." + use.getName()))
+        .flatMap(any -> any.getAccessesFromSelf().stream())
+        .filter(wanted)
         .map(use -> use.getOriginOwner().getName().replace(ROOT, "").replaceFirst("[$].*", ""))
         .distinct()
         .toList();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.assetmanagerd.access.MethodAccessRule;
 import dev.assetmanagerd.call.ApiServices;
 import dev.assetmanagerd.call.registry.FinalAnswers;
+import dev.assetmanagerd.testsupport.TcpRelay;
 import io.grpc.MethodDescriptor;
 import java.net.http.HttpResponse;
 import java.util.ArrayList;
@@ -14,6 +15,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A request stays in the network, and reaches a node after its caller has had an answer. */
@@ -113,6 +115,63 @@ final class DelayedCallsTest extends HostFixture {
 
     soon(() -> assertThat(agent.metric("assetmanager_agent_leases_pending")).isZero());
     assertThat(assetOf(lease)).isEqualTo(host + "-old");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+  void anAttemptThatArrivesAfterTheReleaseDoesNotBringTheLeaseBack(boolean keyed, boolean byChannel)
+      throws Exception {
+    node.awaitHighestLevel();
+    String host = "released-" + keyed + "-" + byChannel;
+    upload(host, 100);
+    ok(node.call(CHANNELS + "MoveChannel", move(host + "/stable", host)));
+    String reference = byChannel ? host + "/stable" : host;
+    TestAgent agent = agent(host);
+    ok(agent.prepare(reference));
+    cutOff(agent);
+    String lease =
+        keyed ? acquire(agent, reference, host, KEY, host) : acquire(agent, reference, host);
+    network.heal();
+    soon(() -> assertThat(agent.metric("assetmanager_agent_leases_pending")).isZero());
+    assertThat(assetOf(lease)).isEqualTo(host);
+    ok(agent.assets("ReleaseAsset", "{\"leaseId\": \"" + lease + "\"}"));
+    soon(() -> assertThat(leasesOf(host)).doesNotContain(lease));
+
+    var _ =
+        node.call(
+            "asset.v1.AssetManagerService/AcquireAsset",
+            "{\"assetId\": \"%s\", \"acquiredBy\": \"%s\"}".formatted(reference, host),
+            Map.of(
+                KEY,
+                keyed ? host : lease,
+                "Assetmanager-Stamp",
+                "0",
+                "Assetmanager-Host",
+                host,
+                "Assetmanager-Lease-Id",
+                lease));
+
+    assertThat(leasesOf(host)).doesNotContain(host);
+  }
+
+  @Test
+  void aLeaseIsDeliveredOnANewConnectionWhileTheRequestsOfTheOldOneStall() throws Exception {
+    upload("stalled", 100);
+    TestAgent agent = agent("stalled");
+    prepare(agent, "stalled");
+    network.stall(TcpRelay.Direction.REQUESTS);
+
+    String lease = acquire(agent, "stalled", "stalled-vm");
+
+    soon(() -> assertThat(agent.metric("assetmanager_agent_leases_pending")).isZero());
+    assertThat(assetOf(lease)).isEqualTo("stalled");
+  }
+
+  private String leasesOf(String holder) throws Exception {
+    return ok(node.call(
+            "assetmanagerd.lease.v1.LeaseService/ListLeases",
+            "{\"acquiredBy\": \"" + holder + "\"}"))
+        .toString();
   }
 
   private String assetOf(String lease) throws Exception {

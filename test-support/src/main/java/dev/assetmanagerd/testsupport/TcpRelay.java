@@ -35,12 +35,33 @@ public final class TcpRelay implements AutoCloseable {
   private final AtomicLong bytes = new AtomicLong();
   private final AtomicReference<@Nullable Trigger> trigger = new AtomicReference<>();
   private volatile CountDownLatch flowing = new CountDownLatch(0);
+  private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private volatile boolean cut;
   private volatile double nanosPerByte;
 
   /** Something that the relay runs. */
   public interface Action {
     void run() throws Exception;
+  }
+
+  /** One direction of a connection. */
+  public enum Direction {
+    REQUESTS,
+    RESPONSES
+  }
+
+  private static final class Connection {
+    volatile @Nullable Direction stalled;
+    final CountDownLatch resumed = new CountDownLatch(1);
+    final CountDownLatch delivered = new CountDownLatch(1);
+
+    void awaitDelivery(Direction ended) throws InterruptedException {
+      if (stalled == ended) {
+        delivered.countDown();
+      } else if (stalled != null) {
+        delivered.await();
+      }
+    }
   }
 
   private record Trigger(long bytes, Action action) {}
@@ -68,22 +89,34 @@ public final class TcpRelay implements AutoCloseable {
   }
 
   private void serve(Socket client, int port) throws Exception {
+    Connection connection = new Connection();
+    connections.add(connection);
     try (client;
         Socket server = new Socket(InetAddress.getLoopbackAddress(), port)) {
       open.add(client);
-      inBackground(() -> copy(client, server, sent));
-      copy(server, client, received);
+      inBackground(() -> copy(connection, Direction.REQUESTS, client, server));
+      copy(connection, Direction.RESPONSES, server, client);
+    } finally {
+      connections.remove(connection);
     }
   }
 
-  private void copy(Socket from, Socket to, OutputStream record) throws Exception {
+  private void copy(Connection connection, Direction direction, Socket from, Socket to)
+      throws Exception {
+    OutputStream record = direction == Direction.REQUESTS ? sent : received;
+    // The end of a stalled connection is held back too, so that its bytes can still arrive.
+    AutoCloseable end = () -> connection.awaitDelivery(direction);
     try (from;
-        to) {
+        to;
+        end) {
       to.setTcpNoDelay(true);
       byte[] buffer = new byte[64 << 10];
       long dueNanos = System.nanoTime();
       for (int length = 0; length >= 0 && !cut; length = from.getInputStream().read(buffer)) {
         flowing.await();
+        if (connection.stalled == direction) {
+          connection.resumed.await();
+        }
         dueNanos =
             Math.max(dueNanos, System.nanoTime() - CATCH_UP_NANOS) + (long) (length * nanosPerByte);
         LockSupport.parkNanos(dueNanos - System.nanoTime());
@@ -138,6 +171,14 @@ public final class TcpRelay implements AutoCloseable {
     flowing = new CountDownLatch(1);
   }
 
+  /**
+   * Holds back one direction of the connections that are open, until {@link #heal}. The other
+   * direction and later connections still work, as with a faulty proxy.
+   */
+  public void stall(Direction direction) {
+    connections.stream().filter(one -> one.stalled == null).forEach(one -> one.stalled = direction);
+  }
+
   /** Closes all connections, new ones too. */
   public void cut() throws IOException {
     cut = true;
@@ -148,13 +189,18 @@ public final class TcpRelay implements AutoCloseable {
 
   public void heal() {
     cut = false;
-    flowing.countDown();
+    resume();
   }
 
   @Override
   public void close() throws IOException {
     front.close();
     cut();
+    resume();
+  }
+
+  private void resume() {
     flowing.countDown();
+    connections.stream().filter(one -> one.stalled != null).forEach(one -> one.resumed.countDown());
   }
 }

@@ -10,11 +10,12 @@ import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.base.VitalLoop;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
+import dev.assetmanagerd.cluster.peer.connection.CallTimeLimit;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
 import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
+import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Context;
 import io.grpc.Deadline;
@@ -139,7 +140,10 @@ public final class CatalogUpdater implements AutoCloseable {
     var call =
         cluster
             .nodes()
-            .newCall(node, WatchServiceGrpc.getWatchAssetsMethod(), null, new RequestSentTracer());
+            .newCall(
+                node,
+                WatchServiceGrpc.getWatchAssetsMethod(),
+                CallOptions.DEFAULT.withOption(CallTimeLimit.OPTION, CallTimeLimit.LONG));
     call.start(
         new ClientCall.Listener<>() {
           @Override

@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.cluster;
 
 import com.google.rpc.Code;
 import dev.assetmanagerd.access.MethodAccessRule;
+import dev.assetmanagerd.access.RequestId;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.CallHeaders;
@@ -10,7 +11,9 @@ import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.cluster.peer.connection.CallTimeLimit;
 import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
+import io.grpc.CallOptions;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
@@ -21,6 +24,7 @@ import io.grpc.SynchronizationContext;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -31,7 +35,8 @@ import org.jspecify.annotations.Nullable;
  * One unary call, repeated at other nodes until one answers or the caller's time is up.
  *
  * <p>A slow call says nothing: it may wait for a build. So its node is pinged meanwhile. If another
- * node answers that ping first, the call is sent there too, and the first answer counts. The
+ * node answers that ping first, the call is sent there too, and the first answer counts. If the
+ * connection is replaced because the ping was lost, the call is sent again on the new one. The
  * idempotency key makes sure that a change is made once, and the {@linkplain CallFailure#STAMP
  * stamp} that no attempt takes effect after a refusal. Older format levels and methods that ignore
  * keys record no refusals. A change can then still succeed at the other node, so its outcome is
@@ -67,6 +72,10 @@ public final class FailoverCall<Q, S> {
       new SynchronizationContext((thread, failure) -> result.completeExceptionally(failure));
 
   private final Map<String, CompletableFuture<NodeSelector.Reply<S>>> attempts = new HashMap<>();
+
+  /** How often each node's connection had been replaced when its attempt began. */
+  private final Map<String, Long> replacements = new HashMap<>();
+
   private @Nullable Future<?> nextCheck;
   private Deadline giveUp = Deadlines.after(timeout);
   private int failures;
@@ -118,8 +127,16 @@ public final class FailoverCall<Q, S> {
 
   private void send(String node) {
     RequestSentTracer tracer = new RequestSentTracer();
+    CallOptions own =
+        CallOptions.DEFAULT.withDeadline(context.getDeadline()).withStreamTracerFactory(tracer);
+    // A call that is passed on may wait for a build or a backup, and its caller can end it.
+    CallOptions options =
+        headers.containsKey(RequestId.HEADER)
+            ? own.withOption(CallTimeLimit.OPTION, CallTimeLimit.LONG)
+            : own;
+    replacements.put(node, nodes.replacements(node));
     context.run(() -> {
-      var attempt = nodes.call(node, method, request, headers, context.getDeadline(), tracer);
+      var attempt = nodes.call(node, method, request, headers, options);
       attempts.put(node, attempt);
       var _ =
           attempt.whenComplete((reply, failure) ->
@@ -244,6 +261,11 @@ public final class FailoverCall<Q, S> {
       } else {
         checkAfter(RETRIES.pause(failures++));
       }
+    } else if (rule.repeatable() && hasAttemptOnReplacedConnection(node)) {
+      outcomeUnknown |= rule.changes();
+      Objects.requireNonNull(attempts.remove(node)).cancel(false);
+      send(node);
+      checkAfter(CHECK_INTERVAL);
     } else if (attempts.containsKey(node) || (!attempts.isEmpty() && !rule.repeatable())) {
       // Waiting for a build at a healthy node must not use up the time for retries.
       if (request instanceof QueryAssetsRequest query
@@ -261,6 +283,11 @@ public final class FailoverCall<Q, S> {
       send(node);
       checkAfter(CHECK_INTERVAL);
     }
+  }
+
+  private boolean hasAttemptOnReplacedConnection(String node) {
+    return attempts.containsKey(node)
+        && !Objects.equals(replacements.get(node), nodes.replacements(node));
   }
 
   private void fail(String why) {

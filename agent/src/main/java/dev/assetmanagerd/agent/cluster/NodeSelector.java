@@ -9,17 +9,14 @@ import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
 import dev.assetmanagerd.call.CallHeaders;
-import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.cluster.peer.connection.PeerConnection;
-import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Context;
-import io.grpc.Deadline;
 import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -259,25 +256,35 @@ public final class NodeSelector implements AutoCloseable {
 
   /** A refusal counts as success: the node lives, and callers should see its real errors. */
   private CompletableFuture<PingResponse> ping(String node) {
+    long replacements = replacements(node);
     return call(
             node,
             AgentServiceGrpc.getPingMethod(),
             PingRequest.getDefaultInstance(),
             new Metadata(),
-            Deadlines.after(PING_TIMEOUT),
-            new RequestSentTracer())
+            CallOptions.DEFAULT.withDeadlineAfter(PING_TIMEOUT))
         .handle((reply, failure) -> {
           if (failure != null && CallFailure.of(failure).isNodeFailure()) {
             // A proxy may drop requests while the node's heartbeats keep the connection alive.
             if (Status.fromThrowable(failure).getCode() == Status.Code.DEADLINE_EXCEEDED) {
               Optional.ofNullable(channels.get(node))
-                  .filter(PeerConnection::isReady)
+                  .filter(used -> used.isReady() && used.replacements() == replacements)
                   .ifPresent(PeerConnection::replace);
             }
             throw new CompletionException(failure);
           }
           return PingResponse.getDefaultInstance();
         });
+  }
+
+  /** Replaces the connection to a node unless it answers a ping in time. Does not wait. */
+  public void checkConnection(String node) {
+    var _ = ping(node);
+  }
+
+  /** How often the connection to a node has been replaced. */
+  long replacements(String node) {
+    return Optional.ofNullable(channels.get(node)).map(PeerConnection::replacements).orElse(0L);
   }
 
   /** The words of a failure, with the cause of a failed connection. */
@@ -303,12 +310,11 @@ public final class NodeSelector implements AutoCloseable {
       MethodDescriptor<Q, S> method,
       Q request,
       Metadata headers,
-      @Nullable Deadline deadline,
-      RequestSentTracer tracer) {
+      CallOptions options) {
     CompletableFuture<Reply<S>> result = new CompletableFuture<>();
     ClientCall<Q, S> call;
     try {
-      call = newCall(node, method, deadline, tracer);
+      call = newCall(node, method, options);
     } catch (StatusRuntimeException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -361,15 +367,6 @@ public final class NodeSelector implements AutoCloseable {
   }
 
   /** Returns a call that only a node of this cluster accepts. */
-  public <Q, S> ClientCall<Q, S> newCall(
-      String node,
-      MethodDescriptor<Q, S> method,
-      @Nullable Deadline deadline,
-      RequestSentTracer tracer) {
-    return newCall(
-        node, method, CallOptions.DEFAULT.withDeadline(deadline).withStreamTracerFactory(tracer));
-  }
-
   public <Q, S> ClientCall<Q, S> newCall(
       String node, MethodDescriptor<Q, S> method, CallOptions options) {
     PeerConnection channel = channels.get(node);

@@ -6,8 +6,9 @@ import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.cluster.peer.connection.CallTimeLimit;
 import dev.assetmanagerd.cluster.peer.connection.ForwardedHeaders;
-import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
+import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Context;
 import io.grpc.Metadata;
@@ -61,7 +62,11 @@ public final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
     String node = failure == null ? pinged.node() : nodes.home();
     ClientCall<Q, S> call =
         nodes.newCall(
-            node, caller.getMethodDescriptor(), context.getDeadline(), new RequestSentTracer());
+            node,
+            caller.getMethodDescriptor(),
+            CallOptions.DEFAULT
+                .withDeadline(context.getDeadline())
+                .withOption(CallTimeLimit.OPTION, CallTimeLimit.LONG));
     onward = call;
     call.start(new Responses(node), headers);
     call.request(1);

@@ -15,8 +15,8 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.base.VitalLoop;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
-import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
 import dev.assetmanagerd.prefetch.v1.Host;
+import io.grpc.CallOptions;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -145,14 +145,20 @@ public final class AgentReporter implements AutoCloseable {
         failures = 0;
       } catch (IOException | RuntimeException e) {
         failures++;
-        failed(e);
+        failed(node, e);
       }
     } while (!Await.opens(
         stopping, RETRIES.pause(nodes.outage().isPresent() ? Math.min(failures, 4) : failures)));
   }
 
-  /** Changing the node is left to the watch, which notices the same failures. */
-  private void failed(Exception failure) {
+  /**
+   * Changing the node is left to the watch, which notices the same failures. It cannot notice a
+   * connection on which only the requests stall.
+   */
+  private void failed(String node, Exception failure) {
+    if (Status.fromThrowable(failure).getCode() == Status.Code.DEADLINE_EXCEEDED) {
+      nodes.checkConnection(node);
+    }
     if (failure instanceof StatusRuntimeException error && !CallFailure.of(error).isNodeFailure()) {
       String why = "the cluster refuses this agent: " + error.getStatus().getDescription();
       if (!why.equals(refusal)) {
@@ -189,8 +195,7 @@ public final class AgentReporter implements AutoCloseable {
             AgentServiceGrpc.getReportMethod(),
             request.setWaitMillis((int) wait.toMillis()).build(),
             new Metadata(),
-            Deadlines.after(WAIT.plus(ANSWER_TIMEOUT)),
-            new RequestSentTracer());
+            CallOptions.DEFAULT.withDeadlineAfter(WAIT.plus(ANSWER_TIMEOUT)));
     waiting = call;
     idle = !busy;
     if (!nodes.home().equals(node)

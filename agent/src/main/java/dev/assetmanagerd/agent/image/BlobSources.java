@@ -17,7 +17,6 @@ import dev.assetmanagerd.channel.v1.GetChannelRequest;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.peer.connection.PeerConnection;
-import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
 import dev.assetmanagerd.host.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
@@ -231,8 +230,7 @@ public final class BlobSources implements AutoCloseable {
             .newCall(
                 node,
                 PeerBlobStream.forOneCall(BlobServiceGrpc.getReadBlobMethod()),
-                Deadlines.after(STREAM_TIMEOUT),
-                new RequestSentTracer());
+                CallOptions.DEFAULT.withDeadlineAfter(STREAM_TIMEOUT));
     // A node may have to wait for its store, and there is nobody else to ask.
     return open(
         node,

@@ -208,13 +208,19 @@ public final class OfflineLeaseQueue implements AutoCloseable {
 
   private void deliver(PendingLease lease) {
     String id = lease.getLeaseId();
-    Optional<String> ofKey = repeatCallersCall(lease);
+    Optional<String> ofKey =
+        namesMovableChannel(lease) ? Optional.empty() : repeatCallersCall(lease);
     Optional<String> refusal =
         lease.hasAcquire() && !ofKey.equals(Optional.of(id))
             ? refusalOf(() -> acquire(lease, id))
             : Optional.empty();
     if (refusal.isPresent() && !lease.getRelease()) {
       refusal = refusalOf(() -> correctDelayedAttempt(lease));
+    }
+    if (namesMovableChannel(lease)) {
+      // The cluster refuses this, as the lease exists, and so rules out the caller's own attempt.
+      // That could otherwise arrive after the release, and bring the lease back.
+      var _ = repeatCallersCall(lease);
     }
     if (lease.getRelease() || refusal.isEmpty()) {
       // The caller has repeated its call because it never got this id.
@@ -233,6 +239,11 @@ public final class OfflineLeaseQueue implements AutoCloseable {
     remove(lease);
   }
 
+  /** A channel may have moved, and a running VM needs the lease on its own image. */
+  private static boolean namesMovableChannel(PendingLease lease) {
+    return FieldChecks.isChannel(lease.getReference()) && !lease.getRelease();
+  }
+
   private void releaseOrWarn(String id, PendingLease lease) {
     refusalOf(() -> sendRelease(id, lease))
         .ifPresent(why -> log.warn("the lease {} is not released: {}", id, why));
@@ -243,9 +254,7 @@ public final class OfflineLeaseQueue implements AutoCloseable {
    * call.
    */
   private Optional<String> repeatCallersCall(PendingLease lease) {
-    // A channel may have moved, and a running VM needs the lease on its own image.
-    if (lease.getIdempotencyKey().isEmpty()
-        || (FieldChecks.isChannel(lease.getReference()) && !lease.getRelease())) {
+    if (lease.getIdempotencyKey().isEmpty()) {
       return Optional.empty();
     }
     try {

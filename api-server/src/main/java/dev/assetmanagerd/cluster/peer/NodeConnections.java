@@ -233,10 +233,7 @@ public final class NodeConnections implements PeerLink, AutoCloseable {
    * @throws IllegalArgumentException if there is no such member
    */
   public <Q, S> ClientCall<Q, S> newCall(
-      String nodeId,
-      MethodDescriptor<Q, S> method,
-      @Nullable Deadline deadline,
-      RequestSentTracer tracer) {
+      String nodeId, MethodDescriptor<Q, S> method, Deadline deadline, RequestSentTracer tracer) {
 
     PeerConnection peer = channels.get(nodeId);
     if (peer == null) {

@@ -113,6 +113,11 @@ final class AgentRun {
         cluster.agent().terminate();
       }
       case KILL -> killAgent();
+      case STALL -> {
+        vms.finish();
+        StalledConnections.run(cluster, vms);
+        return;
+      }
       case CROWDED -> {
         vms.finish();
         try (CrowdedHosts hosts = new CrowdedHosts(cluster, vms)) {

@@ -14,6 +14,7 @@ public enum AgentScenario {
   ROLLING_RESTART("restarts all nodes, one by one"),
   RESTART("restarts the agent"),
   KILL("kills the agent; only calls in flight may fail"),
+  STALL("stalls one direction of an agent's only connection; its queues must drain"),
   CROWDED("gives two agents small caches, warm moves, lost files, silent peers and an outage"),
   OFFLINE("takes all nodes and the store away, until OFFLINE_STARTS is over");
 

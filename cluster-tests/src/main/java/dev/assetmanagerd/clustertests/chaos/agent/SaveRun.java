@@ -197,12 +197,12 @@ public final class SaveRun {
 
   /** Makes the set that guests boot from, and returns the bytes of its kernel and disk. */
   static ByteString createTemplate(TestCluster nodes) throws Exception {
+    return createTemplate(nodes, AssetType.ASSET_TYPE_KERNEL);
+  }
+
+  static ByteString createTemplate(TestCluster nodes, AssetType type) throws Exception {
     ByteString bytes = ByteString.readFrom(new RandomContent(1, DISK_BYTES).open());
-    var metadata =
-        UploadAssetMetadata.newBuilder()
-            .setName("image")
-            .setType(AssetType.ASSET_TYPE_KERNEL)
-            .build();
+    var metadata = UploadAssetMetadata.newBuilder().setName("image").setType(type).build();
     String id =
         Uploads.overGrpc(nodes.leader().channel(), metadata, bytes.newInput(), PATIENCE).getId();
     var set = CreateSetRequest.newBuilder().setId(SaveRunContext.TEMPLATE);

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cluster.peer.connection;
 
 import com.google.common.net.UrlEscapers;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.client.LargeHttp2Frames;
 import dev.assetmanagerd.telemetry.CallTrace;
 import dev.assetmanagerd.tls.ConnectionSecurity;
@@ -9,14 +10,23 @@ import io.grpc.ClientCall;
 import io.grpc.ConnectivityState;
 import io.grpc.Context;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthGrpc;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.channel.ChannelOption;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The connection to one other node, opened at the first use. */
+/**
+ * The connection to one other node, opened at the first use. Each of its calls has a deadline, or
+ * else a {@link CallTimeLimit}.
+ */
 public final class PeerConnection implements AutoCloseable {
   /** Limits the memory for a message; batches of commands are much smaller. */
   private static final int MAX_MESSAGE_BYTES = 16 << 20;
@@ -25,10 +35,20 @@ public final class PeerConnection implements AutoCloseable {
   private static final Duration KEEP_ALIVE = Duration.ofSeconds(10);
   private static final Duration KEEP_ALIVE_TIMEOUT = Duration.ofSeconds(5);
 
+  /** How long a replaced connection may take to show that it still carries requests. */
+  private static final Duration PROBE_TIMEOUT = KEEP_ALIVE_TIMEOUT;
+
   private final String address;
   private final ConnectionSecurity security;
   private @Nullable ManagedChannel channel;
   private boolean closed;
+
+  /** Replaced channels, which may still have calls. */
+  @GuardedBy("this")
+  private final List<ManagedChannel> replaced = new ArrayList<>();
+
+  @GuardedBy("this")
+  private long replacements;
 
   public PeerConnection(String address, ConnectionSecurity security) {
     this.address = address;
@@ -88,11 +108,51 @@ public final class PeerConnection implements AutoCloseable {
     return connected();
   }
 
-  /** Makes later calls use a new connection, and lets current ones finish. */
-  public synchronized void replace() {
-    if (channel != null) {
-      channel.enterIdle();
+  /**
+   * Makes later calls use a new connection. Current calls may finish if the old one still answers a
+   * request. Otherwise they fail with {@code unavailable}.
+   *
+   * <p>gRPC's keepalive does not notice that requests stall while any response arrives.
+   */
+  public void replace() {
+    ManagedChannel old;
+    synchronized (this) {
+      old = channel;
+      if (old == null || closed) {
+        return;
+      }
+      channel = null;
+      replacements++;
+      replaced.removeIf(ManagedChannel::isTerminated);
+      replaced.add(old);
     }
+    Context.ROOT.run(() -> shutDownAfterProbe(old));
+  }
+
+  /** An error is an answer, too. */
+  private static void shutDownAfterProbe(ManagedChannel old) {
+    var probe =
+        old.newCall(
+            HealthGrpc.getCheckMethod(), CallOptions.DEFAULT.withDeadlineAfter(PROBE_TIMEOUT));
+    probe.start(
+        new ClientCall.Listener<>() {
+          @Override
+          public void onClose(Status status, Metadata trailers) {
+            var _ =
+                status.getCode() == Status.Code.DEADLINE_EXCEEDED
+                    ? old.shutdownNow()
+                    : old.shutdown();
+          }
+        },
+        new Metadata());
+    probe.request(1);
+    probe.sendMessage(HealthCheckRequest.getDefaultInstance());
+    probe.halfClose();
+  }
+
+  /** Counts the calls of {@link #replace}. A call that began before one should be repeated. */
+  public synchronized long replacements() {
+    return replacements;
   }
 
   public synchronized boolean isReady() {
@@ -112,6 +172,7 @@ public final class PeerConnection implements AutoCloseable {
             .secure(LargeHttp2Frames.allow(NettyChannelBuilder.forTarget(target)))
             .directExecutor()
             .disableRetry()
+            .intercept(new CallTimeLimit())
             .maxInboundMessageSize(MAX_MESSAGE_BYTES)
             .keepAliveTime(KEEP_ALIVE.toMillis(), TimeUnit.MILLISECONDS)
             .keepAliveTimeout(KEEP_ALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
@@ -129,6 +190,7 @@ public final class PeerConnection implements AutoCloseable {
   @Override
   public synchronized void close() {
     closed = true;
+    replaced.forEach(ManagedChannel::shutdownNow);
     if (channel != null) {
       channel.shutdownNow();
     }
