@@ -82,11 +82,11 @@ stage_lint() {
   deploy/prometheus/check
   deploy/grafana/check
   deploy/ansible/check
-  shellcheck -x assetmanagerd deploy/launcher/archives.sh .ci/* proto/generate-* cluster-tests/clients/{run-examples.sh,vmm} cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs,make-web-image,postgres-life} \
+  shellcheck -x assetmanagerd deploy/launcher/archives.sh .ci/* proto/generate-* cluster-tests/clients/{run-examples.sh,vmm} cluster-tests/pull/{fetch-debian,fetch-newest-qemu,fetch-postgres,firecracker-stand-in/firecracker,make-programs,make-web-image,postgres-life} \
     lib/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh deploy/package/src/root/usr/lib/assetmanagerd/before-stop \
     docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour,firecracker-vm,start-agents} deploy/container/check deploy/site/build deploy/release \
     cluster-tests/nfs/{run,client.sh,nodes.sh} cluster-tests/fixtures/{common,make-recoveries}.sh
-  flake8 --max-line-length 120 cluster-tests/nfs test-support/with-filter deploy/ansible/tests/sitecustomize.py docs/examples proto/openapi deploy/ansible/{roles,plugins} deploy/site/*.py cluster-tests/pull/firecracker-stand-in/firecracker
+  flake8 --max-line-length 120 cluster-tests/nfs test-support/with-filter deploy/ansible/tests/sitecustomize.py docs/examples proto/openapi deploy/ansible/{roles,plugins} deploy/site/*.py
   diff /dev/null <(git grep -nE '^ *@Disabled\b' -- '*.java') # a disabled test would not fail as a skipped one does
   gofmt -d cluster-tests/pull/{probe,self-check} docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go

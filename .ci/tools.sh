@@ -49,14 +49,15 @@ use_s3() { # SERVER...
   export ASSETMANAGERD_TEST_S3="$*" PATH=$tools/$name/bin:$PATH
 }
 
-# Debian's kernel, and an image with nginx.
+# Debian's kernel, an image with nginx, and the QEMU of Debian's testing suite.
 use_guests() {
   once oras micromamba create -q -y -p "$tools/oras/conda" -c conda-forge oras
   ln -sf ../oras/conda/bin/oras "$tools/bin/"
   once debian cluster-tests/pull/fetch-debian "$tools/debian"
   once kernel dpkg-deb -x "$tools"/debian/linux-image-*.deb "$tools/kernel"
+  once newest-qemu cluster-tests/pull/fetch-newest-qemu "$tools/newest-qemu"
   ASSETMANAGERD_TEST_KERNEL=$(echo "$tools"/kernel/boot/vmlinuz-*)
-  export ASSETMANAGERD_TEST_KERNEL ASSETMANAGERD_TEST_DEBIAN=$tools/debian
+  export ASSETMANAGERD_TEST_KERNEL ASSETMANAGERD_TEST_DEBIAN=$tools/debian ASSETMANAGERD_TEST_NEWEST_QEMU=$tools/newest-qemu
 }
 
 use_postgres() {

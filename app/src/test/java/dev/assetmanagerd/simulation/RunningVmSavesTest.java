@@ -13,9 +13,12 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.rootfs.TestShell;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.testsupport.FakeFirecracker;
 import dev.assetmanagerd.testsupport.FakeFirecracker.Mishap;
+import dev.assetmanagerd.testsupport.FakeFirecrackerMain;
+import dev.assetmanagerd.testsupport.TestJvm;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import dev.assetmanagerd.vm.v1.SaveRunningVmRequest;
@@ -97,15 +100,22 @@ class RunningVmSavesTest {
 
   /** Prepares the VM, and boots or resumes it. */
   private void start() throws IOException {
+    directory = prepare();
+    startVmm(Files.exists(directory.resolve("state")));
+  }
+
+  private Path prepare() {
     var prepare = calls.prepare(host);
-    boolean resumes = prepare.ok().getAction().equals("resume");
-    directory = Path.of(prepare.request().getTargetPath());
-    startVmm(resumes);
+    prepare.ok();
+    return Path.of(prepare.request().getTargetPath());
   }
 
   private void startVmm(boolean resumes) throws IOException {
-    byte[] memory =
-        resumes ? Files.readAllBytes(directory.resolve("memory")) : new byte[pages * Pages.BYTES];
+    startVmm(
+        resumes ? Files.readAllBytes(directory.resolve("memory")) : new byte[pages * Pages.BYTES]);
+  }
+
+  private void startVmm(byte[] memory) throws IOException {
     vmm = host.closedAtTheEnd(new FakeFirecracker(directory, SOCKET, memory));
     vmm.attach(Moment.ROOT);
     vmm.guest = this::work;
@@ -493,6 +503,79 @@ class RunningVmSavesTest {
   }
 
   @Test
+  void vmmThatHasLoadedOtherMemoryGetsAFullSnapshot() {
+    play(
+        "1m",
+        () -> {
+          for (boolean replacesFile : List.of(false, true)) {
+            byte[] older = vmm.memory();
+            vmm.write(PAGES / 2 * Pages.BYTES + 100, ("later " + writes).getBytes(UTF_8));
+            verify(save(request().setRelease(true)).ok());
+            vmm.close();
+            directory = prepare();
+            if (replacesFile) {
+              Files.delete(directory.resolve("memory"));
+              Files.write(directory.resolve("memory"), older);
+            }
+            startVmm(older);
+
+            assertThat(verify(save(request()).ok())).as("a diff").isFalse();
+          }
+        });
+  }
+
+  @Test
+  void driveWithAnAbsolutePathIsRefusedBeforeThePause() {
+    play(
+        "1m",
+        () -> {
+          Files.writeString(directory.resolve("code"), "a fork would read the original's");
+          vmm.readOnlyDrives = List.of(directory + "/./code");
+          requireRefusalOfPath();
+          vmm.readOnlyDrives = List.of("/code"); // the root of the jailer's chroot
+          verify(save(request().addOmit("code")).ok());
+
+          vmm.attach(directory.resolve(Moment.ROOT).toString());
+          requireRefusalOfPath();
+        });
+  }
+
+  @Test
+  void snapshotThatExceedsTheLimitOfFileSizeIsRefusedUntilThatIsRaised() {
+    play(
+        "1m",
+        () -> {
+          vmm.close();
+          Path configuration = Files.writeString(home.resolve("vm.json"), "{}");
+          List<String> command = new ArrayList<>(List.of("prlimit", "--fsize=1048575:unlimited"));
+          command.addAll(TestJvm.command("-cp", System.getProperty("java.class.path")));
+          command.add(FakeFirecrackerMain.class.getName());
+          command.addAll(List.of("127.0.0.1", "0", "run/own.socket", configuration.toString()));
+          Process limited = new ProcessBuilder(command).directory(directory.toFile()).start();
+          try {
+            Script.await("it listens", () -> Files.exists(directory.resolve("run/own.socket")));
+            var answer = save(request().setSocket("run/own.socket")).send();
+            answer.rejected("the memory is one byte too large", ErrorReason.VMM_FAILED);
+            String remedy = "prlimit --pid %d --fsize=1048576".formatted(limited.pid());
+            assertThat(answer.status().getDescription()).contains(remedy);
+
+            TestShell.run(directory, remedy);
+            save(request().setSocket("run/own.socket")).ok();
+          } finally {
+            limited.destroyForcibly().waitFor();
+          }
+        });
+  }
+
+  private void requireRefusalOfPath() {
+    int before = vmm.requests().size();
+    var answer = save(request()).send();
+    answer.rejected("the snapshot would keep the path", ErrorReason.VMM_FAILED);
+    assertThat(answer.status().toString()).contains("absolute path", "path_on_host");
+    assertThat(vmm.requests().stream().skip(before)).allMatch(sent -> sent.startsWith("GET"));
+  }
+
+  @Test
   void vmmThatBootsInsteadOfResumingGetsAFullSnapshot() {
     play(
         "1m",
@@ -630,7 +713,7 @@ class RunningVmSavesTest {
           Files.writeString(directory.resolve("volumes/db/data.img"), "deep");
           Files.writeString(directory.resolve("late"), "attached later");
           Files.writeString(directory.resolve("replaced"), "old");
-          vmm.attach(directory.resolve("late").toString());
+          vmm.attach("./late");
           var request = request();
           for (String drive : List.of("volumes/db/data.img", outside.toString(), "replaced")) {
             vmm.attach(drive);
@@ -703,7 +786,7 @@ class RunningVmSavesTest {
           for (String lie :
               List.of(
                   "SSH-2.0\n",
-                  "{\n",
+                  "{]\n",
                   FakeFirecracker.answer(200, "[".repeat(100_000)),
                   FakeFirecracker.answer(200, "\"" + "x".repeat(1 << 20) + "\""),
                   FakeFirecracker.answer(200, "{\"state\": \"Not started\"}"))) {

@@ -10,6 +10,7 @@ import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.testsupport.QemuVersion;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.SaveRunningVmRequest;
@@ -33,12 +34,14 @@ final class GuestJourney {
   record Stop(String agent, Path directory) {}
 
   private final String name;
+  private final String qemu;
   private final Path scratch;
   private final ListMultimap<String, Integer> layers = ArrayListMultimap.create();
   private List<HashCode> savedChecksums = List.of();
   private int saves;
 
-  GuestJourney(String name, Path scratch) {
+  GuestJourney(String name, QemuVersion qemu, Path scratch) {
+    this.qemu = qemu.program();
     this.name = name;
     this.scratch = scratch;
   }
@@ -88,7 +91,7 @@ final class GuestJourney {
           .as("memory and disks of save %d", saves)
           .isEqualTo(savedChecksums);
     }
-    try (SelfCheckingGuest guest = new SelfCheckingGuest(directory, scratch, resume)) {
+    try (SelfCheckingGuest guest = new SelfCheckingGuest(directory, qemu, scratch, resume)) {
       guest.keepMemoryInItsFile();
       if (resume) {
         guest.loadState();

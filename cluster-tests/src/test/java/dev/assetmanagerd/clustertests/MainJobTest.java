@@ -168,7 +168,8 @@ final class MainJobTest {
     var vms = VmServiceGrpc.newBlockingStub(agent);
     var request = SaveRunningVmRequest.newBuilder().setName("web").setSocket("api.socket");
     boolean diff;
-    try (var vmm = new FakeFirecracker(directory, "api.socket", memory)) {
+    byte[] first = changed == 0 ? memory : Files.readAllBytes(directory.resolve("memory"));
+    try (var vmm = new FakeFirecracker(directory, "api.socket", first)) {
       vmm.attach("disk");
       vmm.write(0, Arrays.copyOf(memory, changed));
       diff = vms.saveRunningVm(request.setAllowDiff(true).setRelease(true).build()).getDiff();

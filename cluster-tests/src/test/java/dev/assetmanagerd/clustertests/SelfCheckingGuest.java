@@ -31,7 +31,7 @@ final class SelfCheckingGuest implements AutoCloseable {
   private static final String QEMU =
       """
       if [ "$1" ]; then cp --no-preserve=mode memory copy && mv -f copy memory; fi
-      exec qemu-system-x86_64 -m 128 -no-reboot -nodefaults -display none -serial stdio \
+      exec "$2" -m 128 -no-reboot -nodefaults -display none -serial stdio \
         -qmp "unix:$0,server=on,wait=off" -qmp unix:test.socket,server=on,wait=off \
         -machine pc,memory-backend=m -object "memory-backend-file,id=m,size=128M,mem-path=memory,share=on" \
         -kernel vmlinux -initrd initrd -append 'console=ttyS0 quiet no_timer_check panic=-1' \
@@ -47,10 +47,12 @@ final class SelfCheckingGuest implements AutoCloseable {
   /**
    * Starts QEMU in a prepared directory, as its owner.
    *
+   * @param program QEMU's executable
    * @param scratch a directory for the console
    * @param incoming whether QEMU waits for {@link #loadState} instead of booting
    */
-  SelfCheckingGuest(Path directory, Path scratch, boolean incoming) throws IOException {
+  SelfCheckingGuest(Path directory, String program, Path scratch, boolean incoming)
+      throws IOException {
     this.console = scratch.resolve("self-check.log");
     this.socket = directory.resolve("test.socket");
     this.qemu =
@@ -61,7 +63,8 @@ final class SelfCheckingGuest implements AutoCloseable {
                 "-c",
                 QEMU,
                 SOCKET,
-                incoming ? "-incoming defer" : "")
+                incoming ? "-incoming defer" : "",
+                program)
             .directory(directory.toFile())
             .redirectErrorStream(true)
             .redirectOutput(console.toFile())

@@ -179,8 +179,9 @@ final class UpgradedVms implements AutoCloseable {
     }
 
     void saveDiff(String options) throws IOException {
+      byte[] loaded = memory.clone();
       int page = run();
-      try (var vmm = new FakeFirecracker(directory, "api.socket", memory)) {
+      try (var vmm = new FakeFirecracker(directory, "api.socket", loaded)) {
         vmm.attach("disk");
         vmm.state = files.get("state");
         vmm.write(page, Arrays.copyOfRange(memory, page, page + PAGE));

@@ -8,6 +8,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.clustertests.client.Sha256Sum;
+import dev.assetmanagerd.testsupport.QemuVersion;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -632,7 +633,7 @@ final class VmsFromImagesTest {
   @Timeout(900)
   void guestThatChecksItsMemoryAndDiskSurvivesLayeredSavesAndMoves() throws Exception {
     int resumes = Integer.getInteger("guest.resumes", 3);
-    GuestJourney journey = new GuestJourney("checked", work);
+    GuestJourney journey = new GuestJourney("checked", QemuVersion.INSTALLED, work);
     try (LoopXfs xfs = new LoopXfs(work.resolve("xfs"), 16 << 10);
         ChildProcess agent =
             start(

@@ -7,6 +7,7 @@ import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.lang.foreign.Arena;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
@@ -17,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -32,16 +34,18 @@ import java.util.concurrent.CountDownLatch;
 import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The part of Firecracker's API that takes snapshots, with a guest that is only memory and open
- * drives. It follows the specification and source of version 1.16:
+ * drives. It is the only fake of Firecracker, and behaves as versions 1.16 to 1.19 do:
  *
  * <ul>
  *   <li>One request is handled at a time, so one that hangs blocks all connections.
  *   <li>A snapshot needs a paused guest. It writes the state first, and then the memory, whose file
  *       it truncates only if the size differs.
  *   <li>A successful snapshot of either kind clears the dirty pages, and a failed one keeps them.
+ *   <li>It keeps the memory file that it has loaded mapped.
  *   <li>Pausing and resuming twice is no error, and unknown fields are.
  * </ul>
  */
@@ -64,6 +68,21 @@ public final class FakeFirecracker implements AutoCloseable {
     RESTART
   }
 
+  /** Writes the snapshots of a guest that is too large to keep in an array. */
+  public interface LargeGuest {
+    /**
+     * Writes both files.
+     *
+     * @param flush whether they must reach the disk
+     */
+    void write(Path memory, Path state, boolean diff, boolean flush) throws IOException;
+  }
+
+  /** Carries out a request with these fields, or throws to refuse it. */
+  public interface Route {
+    void execute(Map<String, String> fields) throws IOException;
+  }
+
   private final Path socket;
   private final byte[] firstMemory;
   private final Object api = new Object();
@@ -71,6 +90,9 @@ public final class FakeFirecracker implements AutoCloseable {
   private final Set<Closeable> sockets = ConcurrentHashMap.newKeySet();
   private final List<String> requests = new CopyOnWriteArrayList<>();
   private final BitSet dirty = new BitSet();
+  private final Arena mappings = Arena.ofShared();
+  private @Nullable LargeGuest large;
+  private long mebibytes;
   private byte[] memory;
   private boolean paused;
   private volatile CountDownLatch blocked = new CountDownLatch(0);
@@ -78,8 +100,13 @@ public final class FakeFirecracker implements AutoCloseable {
   /** Where it resolves relative paths. */
   public volatile Path workingDirectory;
 
-  public volatile String version = "1.16.1";
+  public volatile String version = "1.16.2";
   public volatile boolean tracksDirtyPages = true;
+
+  public volatile List<String> readOnlyDrives = List.of("/images/shared.ext4");
+
+  /** Further requests that it accepts, such as "PUT /actions". */
+  public final Map<String, Route> routes = new ConcurrentHashMap<>();
 
   /** What a snapshot writes into its state file. */
   public volatile byte[] state = "the state of the CPUs".getBytes(UTF_8);
@@ -96,16 +123,50 @@ public final class FakeFirecracker implements AutoCloseable {
   public volatile Runnable guest = () -> {};
 
   /**
-   * Starts a running guest without dirty pages, as after the load of a snapshot.
+   * Starts a running guest without dirty pages, as after the load of a snapshot. It has loaded the
+   * directory's file "memory" if that has the same bytes.
    *
    * @param socket relative to the directory
+   * @param memory empty for a Firecracker that has no guest until {@link #start}
    */
   public FakeFirecracker(Path directory, String socket, byte[] memory) throws IOException {
     this.workingDirectory = directory;
     this.socket = directory.resolve(socket);
     this.firstMemory = memory.clone();
-    this.memory = memory.clone();
+    this.memory = firstMemory;
+    start(memory);
     listen();
+  }
+
+  /** Starts a running guest that has loaded the directory's file "memory", if there is one. */
+  public FakeFirecracker(Path directory, String socket, long mebibytes, LargeGuest guest)
+      throws IOException {
+    this(directory, socket, new byte[0]);
+    synchronized (this) {
+      this.large = guest;
+      this.mebibytes = mebibytes;
+      if (Files.exists(directory.resolve("memory"))) {
+        mapMemoryFile();
+      }
+    }
+  }
+
+  /** Gives the guest its first memory. */
+  public synchronized void start(byte[] first) throws IOException {
+    memory = first.clone();
+    mebibytes = first.length >> 20;
+    Path file = workingDirectory.resolve("memory");
+    if (Files.isRegularFile(file)
+        && Files.size(file) == first.length
+        && Arrays.equals(Files.readAllBytes(file), first)) {
+      mapMemoryFile();
+    }
+  }
+
+  private void mapMemoryFile() throws IOException {
+    try (FileChannel file = FileChannel.open(workingDirectory.resolve("memory"))) {
+      var _ = file.map(FileChannel.MapMode.READ_ONLY, 0, file.size(), mappings);
+    }
   }
 
   /** The address of a socket has at most 108 bytes, so it is bound through a short link. */
@@ -264,7 +325,7 @@ public final class FakeFirecracker implements AutoCloseable {
           answer(
               200,
               "{\"id\":\"vm\",\"state\":\"%s\",\"vmm_version\":\"%s\",\"app_name\":\"Firecracker\"}"
-                  .formatted(paused ? "Paused" : "Running", version));
+                  .formatted(phase(), version));
       case "GET /vm/config" -> answer(200, config());
       case "PATCH /vm" -> {
         if (fields.size() != 1 || !fields.getOrDefault("state", "").matches("Paused|Resumed")) {
@@ -273,26 +334,46 @@ public final class FakeFirecracker implements AutoCloseable {
         paused = fields.containsValue("Paused");
         yield answer(204, "");
       }
-      default -> refusal("Invalid request method and/or path: " + route);
+      default -> executeFurther(route, fields);
     };
+  }
+
+  private String phase() {
+    if (memory.length == 0 && large == null) {
+      return "Not started";
+    }
+    return paused ? "Paused" : "Running";
+  }
+
+  private String executeFurther(String request, Map<String, String> fields) {
+    Route route = routes.get(request);
+    if (route == null) {
+      return refusal("Invalid request method and/or path: " + request);
+    }
+    try {
+      route.execute(fields);
+      return answer(204, "");
+    } catch (IOException e) {
+      return refusal(e.toString());
+    }
   }
 
   private String config() {
     String drive =
         "{\"drive_id\":\"d%d\",\"partuuid\":null,\"is_root_device\":false,\"cache_type\":\"Unsafe\",\"is_read_only\":%b,\"path_on_host\":\"%s\",\"rate_limiter\":null,\"io_engine\":\"Sync\",\"socket\":null}";
-    List<String> all = new ArrayList<>(List.of(drive.formatted(0, true, "/images/shared.ext4")));
+    List<String> all = new ArrayList<>();
+    readOnlyDrives.forEach(path -> all.add(drive.formatted(all.size(), true, path)));
     drives.keySet().forEach(path -> all.add(drive.formatted(all.size(), false, path)));
     return "{\"balloon\":null,\"drives\":[%s],\"machine-config\":{\"vcpu_count\":1,\"mem_size_mib\":%d,\"smt\":false,\"track_dirty_pages\":%b,\"huge_pages\":\"None\"},\"pmem\":[],\"memory-hotplug\":null}"
-        .formatted(String.join(",", all), memory.length >> 20, tracksDirtyPages);
+        .formatted(String.join(",", all), mebibytes, tracksDirtyPages);
   }
 
   private String snapshot(Map<String, String> fields, boolean fails) {
     String statePath = fields.get("snapshot_path");
     String memoryPath = fields.get("mem_file_path");
     String type = fields.getOrDefault("snapshot_type", "Full");
-    if (version.compareTo("1.17") >= 0) {
-      fields.remove("sync_snapshot_files");
-    }
+    boolean flush =
+        version.compareTo("1.17") < 0 || !"false".equals(fields.remove("sync_snapshot_files"));
     if (statePath == null
         || memoryPath == null
         || !type.matches("Full|Diff")
@@ -303,19 +384,14 @@ public final class FakeFirecracker implements AutoCloseable {
     if (!paused) {
       return refusal("Create snapshot error: Cannot save the microVM state: vcpu is running");
     }
-    BitSet pages = (BitSet) dirty.clone();
-    if (type.equals("Full")) {
-      pages.set(0, memory.length / PAGE);
-    }
-    try (var file = new RandomAccessFile(workingDirectory.resolve(memoryPath).toFile(), "rw")) {
-      Files.write(workingDirectory.resolve(statePath), state);
-      if (file.length() != memory.length) {
-        file.setLength(0);
-      }
-      file.setLength(memory.length);
-      for (int page : pages.stream().limit(pages.cardinality() / (fails ? 2 : 1)).toArray()) {
-        file.seek((long) page * PAGE);
-        file.write(memory, page * PAGE, PAGE);
+    Path memoryFile = workingDirectory.resolve(memoryPath);
+    Path stateFile = workingDirectory.resolve(statePath);
+    try {
+      if (large != null) {
+        large.write(memoryFile, stateFile, type.equals("Diff"), flush);
+      } else {
+        Files.write(stateFile, state);
+        writePages(memoryFile, type.equals("Diff"), fails);
       }
     } catch (IOException e) {
       return refusal("Create snapshot error: Cannot perform open on the memory backing file");
@@ -325,6 +401,23 @@ public final class FakeFirecracker implements AutoCloseable {
     }
     dirty.clear();
     return answer(204, "");
+  }
+
+  private void writePages(Path target, boolean diff, boolean half) throws IOException {
+    BitSet pages = (BitSet) dirty.clone();
+    if (!diff) {
+      pages.set(0, memory.length / PAGE);
+    }
+    try (var file = new RandomAccessFile(target.toFile(), "rw")) {
+      if (file.length() != memory.length) {
+        file.setLength(0);
+      }
+      file.setLength(memory.length);
+      for (int page : pages.stream().limit(pages.cardinality() / (half ? 2 : 1)).toArray()) {
+        file.seek((long) page * PAGE);
+        file.write(memory, page * PAGE, PAGE);
+      }
+    }
   }
 
   private static String refusal(String message) {
@@ -350,6 +443,9 @@ public final class FakeFirecracker implements AutoCloseable {
     }
     for (FileChannel drive : drives.values()) {
       drive.close();
+    }
+    if (mappings.scope().isAlive()) {
+      mappings.close();
     }
     unblock();
   }

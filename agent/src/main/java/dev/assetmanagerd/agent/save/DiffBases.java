@@ -26,9 +26,14 @@ public final class DiffBases {
     byVm.put(vm, base);
   }
 
-  boolean has(String vm, Base wanted) {
+  /**
+   * @param hasLoadedPrepared whether the VMM may have loaded the prepared memory, which matters
+   *     until its first save
+   */
+  boolean has(String vm, Base wanted, boolean hasLoadedPrepared) {
     Base known = byVm.get(vm);
-    return wanted.equals(known) || new Base(wanted.run(), wanted.saveId(), "").equals(known);
+    return wanted.equals(known)
+        || (hasLoadedPrepared && new Base(wanted.run(), wanted.saveId(), "").equals(known));
   }
 
   void forget(String vm) {

@@ -11,6 +11,7 @@ import dev.assetmanagerd.agent.save.validate.SavePlan;
 import dev.assetmanagerd.agent.save.vmm.PausedGuests;
 import dev.assetmanagerd.agent.save.vmm.Vmm;
 import dev.assetmanagerd.agent.save.vmm.VmmConnection;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.PausedGuest;
 import dev.assetmanagerd.agent.v1.SaveEntry;
@@ -212,6 +213,9 @@ final class RunningVmSave {
     Set<Vmm.Drive> drives = vmm.drives();
     VmmFiles reported = new VmmFiles(directory, context.call());
     List<SnapshotFile> files = reported.of(drives, guest);
+    if (vmm.savesDrivePaths()) {
+      reported.requireRelativePaths(drives);
+    }
     VmFile state = createFiles(guest, socket);
     // All that can be refused without the snapshot is refused while the guest still runs.
     SaveInput input = context.read(withSnapshot(files, guest, false));
@@ -220,7 +224,9 @@ final class RunningVmSave {
 
     KnownSet parent = plan.parent();
     var base = new DiffBases.Base(context.run(), parent.getId(), socket.identity());
-    boolean diff = bases.has(context.vm(), base) && mayBeDiff(guest, parent, state);
+    boolean diff =
+        mayBeDiff(guest, parent, state)
+            && bases.has(context.vm(), base, mayHaveLoadedPrepared(vmm, input));
     finished = false;
     failPoints.hit(FailPoint.SAVE_BEFORE_PAUSE);
     if (guest.running()) {
@@ -274,6 +280,12 @@ final class RunningVmSave {
     all.add(SnapshotFile.newBuilder().setName(STATE).setSource(stateName).build());
     all.addAll(files);
     return all;
+  }
+
+  private boolean mayHaveLoadedPrepared(Vmm vmm, SaveInput input) throws IOException {
+    Placed placed = input.record().getPlacedMap().get(MEMORY);
+    return input.inventory().find(MEMORY).filter(file -> file.isUnchangedSince(placed)).isPresent()
+        && vmm.mayHaveLoaded(directory.file(MEMORY));
   }
 
   private boolean mayBeDiff(Vmm.Guest guest, KnownSet parent, VmFile state) throws IOException {

@@ -111,6 +111,19 @@ record VmmFiles(VmFiles directory, SaveCall call) {
     }
   }
 
+  /** Throws if a drive's path would still lead to this directory after a resume in another one. */
+  void requireRelativePaths(Set<Vmm.Drive> drives) throws IOException {
+    for (Vmm.Drive drive : drives) {
+      String name = nameOf(drive.path());
+      if (directory.isAt(parentOf(drive.path())) && !call.request().getOmitList().contains(name)) {
+        throw VmmConnection.failed(
+            quoting(
+                "has opened a drive by the absolute path %s. Its snapshot would keep that path, so a fork or a moved VM would use this VM's file. Set the drive's path_on_host to %s, which PATCH /drives/ID does for a running guest",
+                drive.path(), name));
+      }
+    }
+  }
+
   /** The names of the drives that the VMM changes only with calls of write(2). */
   Set<String> unmapped(Set<Vmm.Drive> drives) throws IOException {
     Set<String> names = new HashSet<>();
@@ -136,14 +149,17 @@ record VmmFiles(VmFiles directory, SaveCall call) {
 
   /** The name of a file that is directly in the directory; otherwise the path itself. */
   private String nameOf(String reported) throws IOException {
-    int slash = reported.lastIndexOf('/');
-    boolean inside = isDirectory(reported.substring(0, slash + 1));
-    return Ascii.truncate(inside ? reported.substring(slash + 1) : reported, 256, "…");
+    String name = reported.substring(reported.lastIndexOf('/') + 1);
+    return Ascii.truncate(isDirectory(parentOf(reported)) ? name : reported, 256, "…");
+  }
+
+  private static String parentOf(String path) {
+    return path.substring(0, path.lastIndexOf('/') + 1).replace("/./", "/");
   }
 
   /** Inside the jailer's chroot, the directory is the root. */
   private boolean isDirectory(String parent) throws IOException {
-    String plain = parent.replace("/./", "/");
+    String plain = parentOf(parent);
     return Set.of("", "./", "/").contains(plain) || directory.isAt(plain);
   }
 

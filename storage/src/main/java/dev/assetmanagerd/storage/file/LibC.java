@@ -11,7 +11,10 @@ import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Locale;
 
 /**
@@ -30,6 +33,7 @@ public enum LibC {
   DUP3,
   FALLOCATE,
   FCNTL,
+  GETSOCKOPT,
   GETXATTR,
   IOCTL,
   LGETXATTR,
@@ -42,6 +46,7 @@ public enum LibC {
   MUNMAP,
   NAME_TO_HANDLE_AT,
   OPEN,
+  PIPE2,
   POLL,
   POSIX_FADVISE,
   PRCTL,
@@ -49,6 +54,7 @@ public enum LibC {
   SENDMSG,
   SETXATTR,
   SOCKET,
+  SPLICE,
   STATFS,
   STRERROR,
   SYNC_FILE_RANGE;
@@ -90,6 +96,23 @@ public enum LibC {
 
   /** An open file descriptor. It must be closed only once, because its number is then reused. */
   public record Descriptor(int number) implements AutoCloseable {
+    private static final short POLLIN = 1;
+    private static final int EINTR = 4;
+
+    /** Waits for bytes or the end of the stream, and returns false if neither has come. */
+    boolean awaitReadable(Duration wait) throws Failure {
+      byte[] events = new byte[8]; // struct pollfd
+      ByteBuffer.wrap(events).order(ByteOrder.nativeOrder()).putInt(number).putShort(POLLIN);
+      try {
+        return POLL.call(events, 1, wait.toMillis()) > 0;
+      } catch (Failure e) {
+        if (e.errno() == EINTR) {
+          return false;
+        }
+        throw e;
+      }
+    }
+
     @Override
     public void close() {
       var _ = CLOSE.succeeds(this);

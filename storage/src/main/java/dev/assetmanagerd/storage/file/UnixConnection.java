@@ -23,8 +23,7 @@ public final class UnixConnection implements AutoCloseable {
   private static final int SOL_SOCKET = 1;
   private static final int SCM_RIGHTS = 1;
   private static final int MSG_NOSIGNAL = 0x4000;
-  private static final short POLLIN = 1;
-  private static final int EINTR = 4;
+  private static final int SO_PEERCRED = 17;
   private static final int EPROTOTYPE = 91;
   private static final int ECONNREFUSED = 111;
   private static final int ADDRESS_BYTES = 110;
@@ -88,20 +87,19 @@ public final class UnixConnection implements AutoCloseable {
 
   /** Returns the number of bytes: 0 if none have come in time, and -1 at the end of the stream. */
   public int read(byte[] buffer, Duration wait) throws IOException {
-    byte[] events = new byte[8]; // struct pollfd
-    struct(events).putInt(socket.number()).putShort(POLLIN);
-    try {
-      if (LibC.POLL.call(events, 1, wait.toMillis()) == 0) {
-        return 0;
-      }
-      int count = (int) LibC.READ.call(socket, buffer, buffer.length);
-      return count == 0 ? -1 : count;
-    } catch (LibC.Failure e) {
-      if (e.errno() == EINTR) {
-        return 0;
-      }
-      throw e;
+    if (!socket.awaitReadable(wait)) {
+      return 0;
     }
+    int count = (int) LibC.READ.call(socket, buffer, buffer.length);
+    return count == 0 ? -1 : count;
+  }
+
+  /** The id of the process that listens, or 0 if it is outside this process's PID namespace. */
+  public int peerPid() throws IOException {
+    byte[] credentials = new byte[12]; // struct ucred
+    byte[] length = struct(new byte[Integer.BYTES]).putInt(credentials.length).array();
+    LibC.GETSOCKOPT.call(socket, SOL_SOCKET, SO_PEERCRED, credentials, length);
+    return struct(credentials).getInt();
   }
 
   @Override

@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  * @param attributes read in one system call, because preparing a VM inspects dozens of inodes
  */
 record Inode(Path path, Map<String, Object> attributes) {
-  private static final String NAMES = "unix:mode,uid,gid,nlink,size,fileKey,ctime,lastModifiedTime";
+  private static final String NAMES =
+      "unix:ino,mode,uid,gid,nlink,size,fileKey,ctime,lastModifiedTime";
   private static final int KIND = 0170000;
   private static final int OWN_UID = readOwnUid();
 
@@ -65,6 +66,10 @@ record Inode(Path path, Map<String, Object> attributes) {
 
   private Object get(String name) {
     return Objects.requireNonNull(attributes.get(name), name);
+  }
+
+  long number() {
+    return (long) get("ino");
   }
 
   int uid() {

@@ -83,6 +83,10 @@ public final class VmFile {
     return VmFiles.identity(held);
   }
 
+  public long inodeNumber() {
+    return inode.number();
+  }
+
   public long modifiedNanos() {
     return inode.lastModifiedTime().to(TimeUnit.NANOSECONDS);
   }

@@ -70,6 +70,7 @@ final class SystemCallFilterTest {
       reflinksAndHoles(file, directory.resolve("clone"));
       preallocation(directory.resolve("reserved"));
       unixSocket(directory.resolve("s"), file);
+      pipe(directory.resolve("piped"));
       safePaths(file, Files.createDirectory(directory.resolve("jails")));
     }
 
@@ -107,7 +108,19 @@ final class SystemCallFilterTest {
         client.write(new byte[] {1}, passed);
         accepted.write(ByteBuffer.allocate(2));
         assertThat(client.read(new byte[8], Duration.ofMinutes(1))).isEqualTo(2);
+        assertThat((long) client.peerPid()).isEqualTo(ProcessHandle.current().pid());
       }
+    }
+
+    private static void pipe(Path file) throws IOException {
+      try (var pipe = new Pipe();
+          var target = LibC.open(Files.createFile(file), LibC.O_WRONLY)) {
+        Files.writeString(Path.of("/proc/self/fd/" + pipe.writeEnd().number()), "stream");
+        pipe.closeWriteEnd();
+        assertThat(pipe.moveTo(target, Duration.ofMinutes(1))).isTrue();
+        assertThat(pipe.moveTo(target, Duration.ofMinutes(1))).isFalse();
+      }
+      assertThat(file).hasContent("stream");
     }
 
     private static void safePaths(Path file, Path jails) throws IOException {

@@ -8,13 +8,18 @@ import dev.assetmanagerd.storage.place.VmFile;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Firecracker's HTTP API. */
 final class Firecracker implements Vmm {
+  private static final Logger log = LoggerFactory.getLogger(Firecracker.class);
+
   private static final Pattern STATUS = Pattern.compile("HTTP/1\\.[01] ([0-9]{3}).*");
   private static final Pattern LENGTH = Pattern.compile("(?i)content-length: *([0-9]{1,9})");
   private static final Pattern VERSION = Pattern.compile("([0-9]{1,4})\\.([0-9]{1,4})\\b.*");
@@ -91,6 +96,7 @@ final class Firecracker implements Vmm {
     Json machine = config.get("machine-config");
     long mebibytes =
         machine.number("mem_size_mib") + config.get("memory-hotplug").number("total_size_mib");
+    requireFileSize(mebibytes << 20);
     return new Guest(
         state.equals("Running"),
         mebibytes << 20,
@@ -98,6 +104,21 @@ final class Firecracker implements Vmm {
         /* writesMemoryFile= */ true,
         // Versions before 1.15 could corrupt the diffs of guests with more than 3 GiB.
         machine.is("track_dirty_pages") && isAtLeast(15));
+  }
+
+  /** Firecracker exits if a file exceeds its limit. Even a diff has the size of the memory. */
+  private void requireFileSize(long bytes) {
+    VmmProcess process = connection.process();
+    Optional<Long> limit = process.maxFileBytes();
+    if (limit.isEmpty()) {
+      log.warn(
+          "Firecracker's process is hidden from this agent by a PID namespace or hidepid, so its limit fsize is not checked. If that is below {} bytes, the snapshot ends the VM",
+          bytes);
+    } else if (limit.get() < bytes) {
+      throw VmmConnection.failed(
+          "would be killed by its snapshot, which has %1$d bytes, because its limit fsize is %2$d. Raise that with \"prlimit --pid %3$d --fsize=%1$d\", and in the jailer's --resource-limit for the next start"
+              .formatted(bytes, limit.get(), process.pid()));
+    }
   }
 
   private boolean isAtLeast(int minor) {
@@ -140,6 +161,17 @@ final class Firecracker implements Vmm {
             .formatted(
                 target.diff() ? "Diff" : "Full", target.stateName(), target.memoryName(), noFlush),
         timeout);
+  }
+
+  @Override
+  public boolean savesDrivePaths() {
+    return true;
+  }
+
+  /** Firecracker maps the file that it loads, unless a handler of page faults serves the memory. */
+  @Override
+  public boolean mayHaveLoaded(VmFile memory) {
+    return connection.process().mayMap(memory);
   }
 
   /** The API answers alike after a boot and after a load, but the dirty pages differ. */

@@ -1,22 +1,28 @@
 package dev.assetmanagerd.agent.save.vmm;
 
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.v1.PausedGuest;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.errors.ApiErrors;
-import dev.assetmanagerd.storage.file.LibC;
+import dev.assetmanagerd.storage.file.Pipe;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** QEMU's machine protocol, QMP. A snapshot is a migration into a file. */
+/**
+ * QEMU. A snapshot is a migration into a pipe, the only target that all versions accept from us.
+ */
 final class Qemu implements Vmm {
+  private static final Logger log = LoggerFactory.getLogger(Qemu.class);
+
   private static final Duration POLL = Duration.ofMillis(5);
   private static final Set<String> NOT_MIGRATING =
       Set.of("", "none", "completed", "failed", "cancelled");
@@ -25,67 +31,48 @@ final class Qemu implements Vmm {
   private static final long UNLIMITED_BANDWIDTH = 1L << 40;
 
   private static final int MAX_BACKENDS = 64;
+  private static final int MAX_CAPABILITIES = 64;
 
-  private final VmmConnection connection;
+  private static final String IGNORE_SHARED = "x-ignore-shared";
 
-  /** A late answer to an earlier client must not pass for ours. */
-  private final String idPrefix = UUID.randomUUID() + "-";
+  /**
+   * The capabilities that stay on during a snapshot. Any other, known today or not, may need a peer
+   * that answers, or make a stream that loads only with the same capability.
+   */
+  private static final Set<String> KEPT_CAPABILITIES = Set.of(IGNORE_SHARED, "events");
 
-  private int requests;
+  private static final String PIPE_NAME = "\"fdname\": \"assetmanagerd\"";
 
-  Qemu(VmmConnection connection, String greeting) {
-    this.connection = connection;
-    var _ = Json.parse(greeting);
-    call("qmp_capabilities", "");
-  }
+  private final Qmp qmp;
 
-  @CanIgnoreReturnValue
-  private Json call(String command, String arguments) {
-    return call(command, arguments, null);
-  }
-
-  @CanIgnoreReturnValue
-  private Json call(String command, String arguments, LibC.@Nullable Descriptor passed) {
-    String id = idPrefix + requests++;
-    connection.send(
-        "{\"execute\": \"%s\", \"arguments\": {%s}, \"id\": \"%s\"}\n"
-            .formatted(command, arguments, id),
-        passed);
-    while (true) {
-      Json answer = Json.parse(connection.line());
-      if (answer.text("id").equals(id)) {
-        if (!answer.has("return")) {
-          throw VmmConnection.refused(command, answer.get("error").text("desc"));
-        }
-        return answer.get("return");
-      }
-    }
+  Qemu(Qmp qmp) {
+    this.qmp = qmp;
   }
 
   private String state() {
-    return call("query-status", "").text("status");
+    return qmp.call("query-status", "").text("status");
   }
 
   private boolean isMigrating() {
-    return !NOT_MIGRATING.contains(call("query-migrate", "").text("status"));
+    return !NOT_MIGRATING.contains(qmp.call("query-migrate", "").text("status"));
   }
 
   @Override
   public Guest describe() {
     String state = state();
     if (state.equals("postmigrate")) {
-      throw VmmConnection.failed(
-          "cannot take another snapshot until its guest has run; send it \"cont\" first");
+      throw cannotSaveUntilItRuns("its last snapshot or migration");
     }
     if (!(state.equals("running") || state.equals("paused")) || isMigrating()) {
       throw VmmConnection.failed(
           "is migrating, or has no guest to save; its state is " + ApiErrors.quoted(state));
     }
-    boolean skipsShared =
-        call("query-migrate-capabilities", "")
-            .items()
-            .anyMatch(one -> one.text("capability").equals("x-ignore-shared") && one.is("state"));
-    Json memory = call("query-memory-size-summary", "");
+    if (state.equals("paused") && wouldAbort()) {
+      throw cannotSaveUntilItRuns("it was loaded with late-block-activate");
+    }
+    requirePlainMigration();
+    boolean skipsShared = enabledCapabilities().contains(IGNORE_SHARED);
+    Json memory = qmp.call("query-memory-size-summary", "");
     List<Backend> backends = skipsShared ? backends() : List.of();
     long skipped = backends.stream().filter(Backend::shared).mapToLong(Backend::bytes).sum();
     return new Guest(
@@ -94,6 +81,63 @@ final class Qemu implements Vmm {
         skipsShared ? memoryFiles(backends) : List.of(),
         /* writesMemoryFile= */ false,
         /* tracksDirtyPages= */ false);
+  }
+
+  private static StatusRuntimeException cannotSaveUntilItRuns(String since) {
+    return VmmConnection.failed(
+        "cannot take a snapshot of a guest that has not run since %s. If the VM's last save has that state, nothing needs saving, and \"vm release\" frees the VM. Otherwise send QEMU \"cont\", and save again"
+            .formatted(since));
+  }
+
+  /**
+   * Before version 10, QEMU aborts if it migrates drives that it has not activated since a load.
+   * The only sign of that is that nothing has the permission to write to them.
+   */
+  private boolean wouldAbort() {
+    if (qmp.majorVersion() >= 10) {
+      return false;
+    }
+    Json migration = qmp.call("query-migrate", "");
+    if (!migration.text("status").equals("completed") || migration.has("total-time")) {
+      return false; // its last migration was no load
+    }
+    boolean hasWriter =
+        qmp.call("x-debug-query-block-graph", "")
+            .get("edges")
+            .items()
+            .flatMap(edge -> edge.get("perm").items())
+            .anyMatch(permission -> permission.value().getStringValue().equals("write"));
+    return !hasWriter
+        && (enabledCapabilities().contains("late-block-activate")
+            || qmp.call("query-named-block-nodes", "\"flat\": true")
+                .items()
+                .anyMatch(node -> !node.is("ro")));
+  }
+
+  /**
+   * Refuses the parameters that change the stream. They are not lifted for the snapshot, because a
+   * crash of the agent must not leave the next live migration without TLS.
+   */
+  private void requirePlainMigration() {
+    Json parameters = qmp.call("query-migrate-parameters", "");
+    for (var plain : List.of(Map.entry("tls-creds", ""), Map.entry("mode", "normal"))) {
+      String value = parameters.text(plain.getKey());
+      if (!value.isEmpty() && !value.equals(plain.getValue())) {
+        throw VmmConnection.failed(
+            "cannot take a snapshot while its migration parameter %1$s is %2$s. Send it migrate-set-parameters with {\"%1$s\": \"%3$s\"}"
+                .formatted(plain.getKey(), ApiErrors.quoted(value), plain.getValue()));
+      }
+    }
+  }
+
+  private List<String> enabledCapabilities() {
+    return qmp.call("query-migrate-capabilities", "")
+        .items()
+        .filter(one -> one.is("state"))
+        .map(one -> one.text("capability"))
+        .filter(name -> name.matches("[a-z0-9-]{1,64}"))
+        .limit(MAX_CAPABILITIES)
+        .toList();
   }
 
   /** The stream has the pages of a private file, but the QEMU that loads it needs the file too. */
@@ -115,7 +159,7 @@ final class Qemu implements Vmm {
 
   /** The ids of the memory backends that the guest sees as disks. They must outlast a boot. */
   private Set<String> persistentMemory() {
-    return call("query-memory-devices", "")
+    return qmp.call("query-memory-devices", "")
         .items()
         .filter(device -> Set.of("nvdimm", "virtio-pmem").contains(device.text("type")))
         .map(device -> device.get("data").text("memdev").replace("/objects/", ""))
@@ -125,8 +169,8 @@ final class Qemu implements Vmm {
   private record Backend(String id, long bytes, boolean shared, Optional<String> file) {}
 
   private List<Backend> backends() {
-    List<Json> described = call("query-memdev", "").items().toList();
-    List<Json> objects = call("qom-list", "\"path\": \"/objects\"").items().toList();
+    List<Json> described = qmp.call("query-memdev", "").items().toList();
+    List<Json> objects = qmp.call("qom-list", "\"path\": \"/objects\"").items().toList();
     List<Backend> backends = new ArrayList<>();
     for (Json backend : described) {
       String id = backend.text("id");
@@ -141,7 +185,7 @@ final class Qemu implements Vmm {
       String property = "\"path\": \"/objects/%s\", \"property\": \"mem-path\"".formatted(id);
       Optional<String> file =
           isFile
-              ? Optional.of(call("qom-get", property).value().getStringValue())
+              ? Optional.of(qmp.call("qom-get", property).value().getStringValue())
               : Optional.empty();
       backends.add(new Backend(id, backend.number("size"), backend.is("share"), file));
     }
@@ -151,7 +195,8 @@ final class Qemu implements Vmm {
   @Override
   public Set<Drive> drives() {
     Set<Drive> drives = new LinkedHashSet<>();
-    for (Json block : call("query-block", "").items().filter(one -> one.has("inserted")).toList()) {
+    for (Json block :
+        qmp.call("query-block", "").items().filter(one -> one.has("inserted")).toList()) {
       Json medium = block.get("inserted");
       boolean writable = !medium.is("ro");
       drives.add(
@@ -165,7 +210,7 @@ final class Qemu implements Vmm {
     }
     // Only the list of all nodes has data files, extents and the like.
     Set<String> paths = drives.stream().map(Drive::path).collect(Collectors.toSet());
-    for (Json node : call("query-named-block-nodes", "\"flat\": true").items().toList()) {
+    for (Json node : qmp.call("query-named-block-nodes", "\"flat\": true").items().toList()) {
       String path = pathOf(node.text("file"));
       if (paths.add(path)) {
         drives.add(new Drive(path, node.is("ro") ? Access.BACKING : Access.WRITABLE));
@@ -192,7 +237,7 @@ final class Qemu implements Vmm {
   private List<String> servedDrives() {
     List<String> devices = new ArrayList<>();
     for (String parent : List.of("/machine/peripheral", "/machine/peripheral-anon")) {
-      call("qom-list", "\"path\": \"%s\"".formatted(parent))
+      qmp.call("qom-list", "\"path\": \"%s\"".formatted(parent))
           .items()
           .filter(device -> device.text("type").matches("child<vhost-(user-)?(blk|scsi)\\b.*"))
           .forEach(device -> devices.add(parent + "/" + device.text("name")));
@@ -214,44 +259,86 @@ final class Qemu implements Vmm {
 
   @Override
   public void pause() {
-    call("stop", "");
+    qmp.call("stop", "");
   }
 
   @Override
   public void snapshot(Target target, Duration timeout) {
-    long bandwidth = bandwidth();
+    PausedGuest.Builder settings = PausedGuest.newBuilder();
+    noteSettings(settings);
+    setCapabilities(settings.getCapabilitiesList(), false);
     setBandwidth(UNLIMITED_BANDWIDTH);
-    call("getfd", "\"fdname\": \"assetmanagerd\"", target.state().descriptor());
-    call("migrate", "\"uri\": \"fd:assetmanagerd\"");
-    awaitEndOfMigration(timeout);
-    setBandwidth(bandwidth);
-    Json result = call("query-migrate", "");
+    migrate(target, timeout);
+    awaitEndOfMigration();
+    Json result = qmp.call("query-migrate", "");
+    restoreSettings(settings.build());
     if (!result.text("status").equals("completed")) {
-      throw result.has("error-desc")
-          ? VmmConnection.refused("migrate", result.text("error-desc"))
-          : VmmConnection.failed(
-              "has not completed its snapshot; its log says why. QEMU opens its drives again for a snapshot, so with -daemonize they need absolute paths");
+      String why = result.text("error-desc");
+      throw why.isEmpty() || why.contains("inactivate")
+          ? VmmConnection.failed(
+              "has not completed its snapshot; its log says why. QEMU opens its drives again for a snapshot, so the user that it runs as needs permission for them and their directory (vm prepare --owner UID:GID), and with -daemonize they need absolute paths")
+          : VmmConnection.refused("migrate", why);
     }
   }
 
-  private long bandwidth() {
-    return call("query-migrate-parameters", "").number("max-bandwidth");
+  /** Copies the stream into the state file. QEMU may answer nothing while the pipe is full. */
+  private void migrate(Target target, Duration timeout) {
+    try (Pipe pipe = new Pipe()) {
+      var _ = qmp.await(qmp.send("getfd", PIPE_NAME, pipe.writeEnd()));
+      pipe.closeWriteEnd();
+      Qmp.Request migration = qmp.send("migrate", "\"uri\": \"fd:assetmanagerd\"", null);
+      // This ends the stream if QEMU has refused. Otherwise it fails, and changes nothing.
+      var _ = qmp.send("closefd", PIPE_NAME, null);
+      long start = System.nanoTime();
+      while (pipe.moveTo(target.state().descriptor(), VmmConnection.SLICE)) {
+        VmmConnection.requireTime(start, timeout);
+      }
+      var _ = qmp.await(migration);
+    } catch (IOException e) {
+      throw VmmConnection.failed(
+          "has sent a snapshot that cannot be written to the VM's directory: " + e.getMessage());
+    }
   }
 
   private void setBandwidth(long bytesPerSecond) {
-    call("migrate-set-parameters", "\"max-bandwidth\": " + bytesPerSecond);
+    qmp.call("migrate-set-parameters", "\"max-bandwidth\": " + bytesPerSecond);
+  }
+
+  private void setCapabilities(List<String> names, boolean on) {
+    if (!names.isEmpty()) {
+      qmp.call(
+          "migrate-set-capabilities",
+          names.stream()
+              .map(name -> "{\"capability\": \"%s\", \"state\": %b}".formatted(name, on))
+              .collect(Collectors.joining(", ", "\"capabilities\": [", "]")));
+    }
   }
 
   @Override
   public void noteSettings(PausedGuest.Builder note) {
-    note.setMaxBandwidth(bandwidth());
+    note.setMaxBandwidth(qmp.call("query-migrate-parameters", "").number("max-bandwidth"));
+    enabledCapabilities().stream()
+        .filter(name -> !KEPT_CAPABILITIES.contains(name))
+        .forEach(note::addCapabilities);
+  }
+
+  private void restoreSettings(PausedGuest note) {
+    if (note.hasMaxBandwidth()) {
+      setBandwidth(note.getMaxBandwidth());
+    }
+    try {
+      setCapabilities(note.getCapabilitiesList(), true);
+    } catch (StatusRuntimeException e) {
+      // A refusal would be the same each time, and must not keep the guest paused.
+      log.warn("QEMU's capabilities {} stay off: {}", note.getCapabilitiesList(), e.getMessage());
+    }
   }
 
   /** QEMU reports the end shortly before it accepts "cont". */
-  private void awaitEndOfMigration(Duration timeout) {
+  private void awaitEndOfMigration() {
     long start = System.nanoTime();
     while (isMigrating() || state().equals("finish-migrate")) {
-      VmmConnection.requireTime(start, timeout);
+      VmmConnection.requireTime(start, qmp.timeout());
       Await.pause(POLL);
     }
   }
@@ -264,16 +351,14 @@ final class Qemu implements Vmm {
   @Override
   public void cancelSnapshot(PausedGuest note) {
     if (isMigrating()) {
-      call("migrate_cancel", "");
+      qmp.call("migrate_cancel", "");
     }
-    awaitEndOfMigration(connection.timeout);
-    if (note.hasMaxBandwidth()) {
-      setBandwidth(note.getMaxBandwidth());
-    }
+    awaitEndOfMigration();
+    restoreSettings(note);
   }
 
   @Override
   public void resume() {
-    call("cont", "");
+    qmp.call("cont", "");
   }
 }

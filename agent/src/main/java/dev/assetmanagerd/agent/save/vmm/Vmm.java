@@ -51,10 +51,12 @@ public sealed interface Vmm permits Firecracker, Qemu {
     // QEMU greets first, and skips this as invalid JSON. Firecracker says nothing until asked.
     connection.send(Firecracker.request("GET", "/", ""), null);
     String first = connection.line();
-    return first.startsWith("{") ? new Qemu(connection, first) : new Firecracker(connection, first);
+    return first.startsWith("{")
+        ? new Qemu(new Qmp(connection, first))
+        : new Firecracker(connection, first);
   }
 
-  /** Throws if the guest cannot be saved in its present state. */
+  /** Throws if the guest cannot be saved in its present state, or with the VMM's settings. */
   Guest describe();
 
   Set<Drive> drives();
@@ -62,6 +64,16 @@ public sealed interface Vmm permits Firecracker, Qemu {
   void pause();
 
   void snapshot(Target target, Duration timeout);
+
+  /** Whether a snapshot has the paths of the drives, which its load then opens. */
+  default boolean savesDrivePaths() {
+    return false;
+  }
+
+  /** Returns false if the guest's memory has certainly not been loaded from this file. */
+  default boolean mayHaveLoaded(VmFile memory) {
+    return false;
+  }
 
   /** Whether a diff may have the changes since a boot, and so not apply to any saved memory. */
   default boolean mayBeSinceBoot(VmFile diff) throws IOException {

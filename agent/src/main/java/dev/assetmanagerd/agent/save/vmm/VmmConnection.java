@@ -19,7 +19,7 @@ public final class VmmConnection implements AutoCloseable {
   private static final int MAX_ANSWER_BYTES = 256 << 10;
 
   /** A native wait does not notice an interrupt. */
-  private static final Duration SLICE = Duration.ofMillis(100);
+  static final Duration SLICE = Duration.ofMillis(100);
 
   private final UnixConnection connection;
   private final byte[] buffer = new byte[8192];
@@ -50,9 +50,7 @@ public final class VmmConnection implements AutoCloseable {
   }
 
   void send(String request, LibC.@Nullable Descriptor passed) {
-    answerBytes = 0;
-    allowed = timeout;
-    sentNanos = System.nanoTime();
+    allow(timeout);
     try {
       connection.write(request.getBytes(UTF_8), passed);
     } catch (IOException e) {
@@ -60,17 +58,28 @@ public final class VmmConnection implements AutoCloseable {
     }
   }
 
-  /** Gives the last request another time limit. */
-  void allow(Duration time) {
-    allowed = time;
+  VmmProcess process() {
+    try {
+      return new VmmProcess(connection.peerPid());
+    } catch (IOException e) {
+      throw closed();
+    }
   }
 
+  /** Sets the time limit of the next answer, which counts from now. */
+  void allow(Duration time) {
+    answerBytes = 0;
+    allowed = time;
+    sentNanos = System.nanoTime();
+  }
+
+  /** Returns the next line with its indentation. */
   String line() {
     ByteArrayOutputStream line = new ByteArrayOutputStream();
     for (int next = read(); next != '\n'; next = read()) {
       line.write(next);
     }
-    return line.toString(UTF_8).strip();
+    return line.toString(UTF_8).stripTrailing();
   }
 
   String text(int bytes) {
