@@ -6,6 +6,7 @@ import static dev.assetmanagerd.registry.GrownRegistry.checksum;
 
 import com.google.common.collect.Lists;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.Command;
@@ -238,6 +239,10 @@ final class SampleReads {
           name.equals("after")
               ? List.of(NONE)
               : ids().stream().flatMap(id -> view.asset(id).stream()).toList();
+      case "AssetFilter" ->
+          List.of(
+              AssetFilter.getDefaultInstance(),
+              AssetFilter.newBuilder().setWithoutSaves(true).build());
       case "Deletion" -> List.of(NONE);
       case "Object[]" -> List.of((Object) new Object[0]);
       case "Visibility" ->

@@ -31,6 +31,8 @@ public final class TimedProcess implements AutoCloseable {
   }
 
   /**
+   * Starts a program, which is killed after {@code limit}.
+   *
    * @param name of the program, for errors
    */
   public static TimedProcess start(String name, ProcessBuilder program, Duration limit)
