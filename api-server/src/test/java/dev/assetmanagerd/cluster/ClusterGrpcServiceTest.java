@@ -265,10 +265,10 @@ class ClusterGrpcServiceTest {
     n1.status = CompletableFuture.completedFuture(knows("n1", FormatLevels.HIGHEST));
     n1.proposed = CompletableFuture.completedFuture(outcome(Outcome.newBuilder()));
 
-    n2.status = CompletableFuture.completedFuture(knows("n2", 10));
-    assertThatThrownBy(upgrade.migrate(all, deadline)::join)
-        .hasMessageContaining("level 11: node n2 (there) runs version old");
     n2.status = CompletableFuture.completedFuture(knows("n2", 11));
+    assertThatThrownBy(upgrade.migrate(all, deadline)::join)
+        .hasMessageContaining("level 12: node n2 (there) runs version old");
+    n2.status = CompletableFuture.completedFuture(knows("n2", 12));
     assertThatThrownBy(upgrade.migrate(Set.of("n1", "n3"), deadline)::join)
         .hasMessageContaining("node n3 (127.0.0.1:1) does not answer");
     assertThat(n1.proposals).isEmpty();
@@ -276,7 +276,7 @@ class ClusterGrpcServiceTest {
     upgrade.migrate(all, deadline).join();
     assertThat(n1.proposals)
         .extracting(request -> request.getCommands(0).getRaiseFormatLevel().getLevel())
-        .containsExactly(11);
+        .containsExactly(12);
   }
 
   @Test

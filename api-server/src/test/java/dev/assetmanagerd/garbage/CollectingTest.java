@@ -181,17 +181,18 @@ class CollectingTest {
   }
 
   @Test
-  void scheduleCollectsNoImageBetweenARecoveryAndItsSweep() {
+  void scheduleCollectsOnlyLaterImagesBetweenARecoveryAndItsSweep() {
     restart(Map.of("GC_INTERVAL", "1m"));
-    service.module.ownership().keepOrphans(true);
     service.upload(rootfs("old").setId("old"), bytes(10, 1));
+    service.module.ownership().keepOrphans(true);
+    service.upload(rootfs("later").setId("later"), bytes(10, 2));
     service.registry.pass(Duration.ofDays(8));
     service.upload(rootfs("young").setId("young"), bytes(10, 4));
 
     Scheduler scheduler = service.module.scheduler();
     scheduler.advance(Duration.ofMinutes(2));
     scheduler.awaitIdle();
-    assertThat(ids()).hasSize(2);
+    assertThat(ids()).containsExactlyInAnyOrder("old", "young");
 
     service.module.ownership().keepOrphans(false);
     scheduler.advance(Duration.ofMinutes(2));
