@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cluster.peer.connection;
 
+import com.google.common.collect.Comparators;
 import com.google.common.net.UrlEscapers;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.client.LargeHttp2Frames;
@@ -38,6 +39,11 @@ public final class PeerConnection implements AutoCloseable {
   /** How long a replaced connection may take to show that it still carries requests. */
   private static final Duration PROBE_TIMEOUT = KEEP_ALIVE_TIMEOUT;
 
+  /** The probe waits behind a transfer's bytes, which a proxy may have buffered for a slow link. */
+  private static final long SLOWEST_BYTES_PER_SECOND = 32 << 10;
+
+  private static final Duration LONGEST_PROBE = Duration.ofMinutes(5);
+
   private final String address;
   private final ConnectionSecurity security;
   private @Nullable ManagedChannel channel;
@@ -50,6 +56,8 @@ public final class PeerConnection implements AutoCloseable {
   @GuardedBy("this")
   private long replacements;
 
+  private volatile OpenCallBytes traffic = new OpenCallBytes();
+
   public PeerConnection(String address, ConnectionSecurity security) {
     this.address = address;
     this.security = security;
@@ -61,7 +69,10 @@ public final class PeerConnection implements AutoCloseable {
 
   /** Creates a call of any service, without starting it. */
   public <Q, S> ClientCall<Q, S> newCall(MethodDescriptor<Q, S> method, CallOptions given) {
-    CallOptions options = given.withOnReadyThreshold(2 * LargeHttp2Frames.FRAME_BYTES);
+    CallOptions options =
+        given
+            .withOnReadyThreshold(2 * LargeHttp2Frames.FRAME_BYTES)
+            .withStreamTracerFactory(traffic);
     // The code that starts the call also ends it, so the current context must not cancel it.
     ClientCall<Q, S> call;
     Context callers = Context.ROOT.attach();
@@ -110,30 +121,34 @@ public final class PeerConnection implements AutoCloseable {
 
   /**
    * Makes later calls use a new connection. Current calls may finish if the old one still answers a
-   * request. Otherwise they fail with {@code unavailable}.
+   * request. Otherwise they fail with {@code unavailable}. The more bytes they have carried, the
+   * longer that answer may take.
    *
    * <p>gRPC's keepalive does not notice that requests stall while any response arrives.
    */
   public void replace() {
     ManagedChannel old;
+    Duration backlog;
     synchronized (this) {
       old = channel;
       if (old == null || closed) {
         return;
       }
       channel = null;
+      backlog = Duration.ofSeconds(traffic.count() / SLOWEST_BYTES_PER_SECOND);
+      traffic = new OpenCallBytes();
       replacements++;
       replaced.removeIf(ManagedChannel::isTerminated);
       replaced.add(old);
     }
-    Context.ROOT.run(() -> shutDownAfterProbe(old));
+    Context.ROOT.run(
+        () -> shutDownAfterProbe(old, Comparators.min(PROBE_TIMEOUT.plus(backlog), LONGEST_PROBE)));
   }
 
   /** An error is an answer, too. */
-  private static void shutDownAfterProbe(ManagedChannel old) {
+  private static void shutDownAfterProbe(ManagedChannel old, Duration timeout) {
     var probe =
-        old.newCall(
-            HealthGrpc.getCheckMethod(), CallOptions.DEFAULT.withDeadlineAfter(PROBE_TIMEOUT));
+        old.newCall(HealthGrpc.getCheckMethod(), CallOptions.DEFAULT.withDeadlineAfter(timeout));
     probe.start(
         new ClientCall.Listener<>() {
           @Override

@@ -5,14 +5,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnknownFieldSet;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.testsupport.TcpRelay;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.CallOptions;
 import io.grpc.Context;
 import io.grpc.Server;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthCheckResponse;
+import io.grpc.health.v1.HealthGrpc;
 import io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
@@ -35,6 +41,10 @@ class PeerConnectionTest implements AgentServiceGrpc.AsyncService {
   }
 
   private final BlockingQueue<Received> received = new LinkedBlockingQueue<>();
+
+  /** The deadlines of the probes that have arrived. */
+  private final BlockingQueue<Duration> probes = new LinkedBlockingQueue<>();
+
   private final Server node;
   private final TcpRelay network;
   private final PeerConnection connection;
@@ -43,6 +53,15 @@ class PeerConnectionTest implements AgentServiceGrpc.AsyncService {
     node =
         NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
             .addService(AgentServiceGrpc.bindService(this))
+            .addService(
+                new HealthGrpc.HealthImplBase() {
+                  @Override
+                  public void check(
+                      HealthCheckRequest request, StreamObserver<HealthCheckResponse> response) {
+                    probes.add(Deadlines.left(Context.current().getDeadline()));
+                    super.check(request, response);
+                  }
+                })
             .build()
             .start();
     network = TcpRelay.to(node.getPort());
@@ -92,6 +111,27 @@ class PeerConnectionTest implements AgentServiceGrpc.AsyncService {
     await().atMost(Duration.ofMinutes(1)).until(old::isShutdown);
     first.answer();
     assertThat(call.get(1, MINUTES)).isNotNull();
+  }
+
+  @Test
+  void replacedConnectionWaitsLongerForAnAnswerBehindATransfer() throws Exception {
+    var padding =
+        UnknownFieldSet.Field.newBuilder()
+            .addLengthDelimited(ByteString.copyFrom(new byte[3 << 20]));
+    var large =
+        PingRequest.newBuilder()
+            .setUnknownFields(UnknownFieldSet.newBuilder().addField(1000, padding.build()).build())
+            .build();
+    var transfer =
+        ClientCalls.futureUnaryCall(
+            connection.newCall(AgentServiceGrpc.getPingMethod(), CallOptions.DEFAULT), large);
+    Received first = received.poll(1, MINUTES);
+
+    connection.replace();
+
+    assertThat(probes.poll(1, MINUTES)).isGreaterThan(Duration.ofSeconds(30));
+    first.answer();
+    assertThat(transfer.get(1, MINUTES)).isNotNull();
   }
 
   @Test
