@@ -189,6 +189,29 @@ class PreparedDirectoriesTest {
     assertThat(inventory(start()).listId()).isNotIn(id, truncated.listId(), "");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void outdatedListEndsNothingUnderItsId(boolean rootComesLate) throws IOException {
+    Path jails = root.resolve("jails");
+    PreparedDirectories directories = start();
+    directories.add(Files.createDirectories(jails.resolve("first")), Map.of("disk", "image"));
+    String id = inventory(directories).listId();
+    byte[] backup = Files.readAllBytes(root.resolve("list"));
+    directories.add(Files.createDirectory(jails.resolve("second")), Map.of("disk", "image"));
+    directories = start();
+    assertThat(inventory(directories).listId()).isEqualTo(id);
+
+    Files.write(root.resolve("list"), backup);
+    Path away = rootComesLate ? Files.move(jails, root.resolve("away")) : jails;
+    directories = start();
+    Files.move(away, jails);
+    Files.delete(jails.resolve("first"));
+
+    String next = inventory(directories).listId();
+    assertThat(next).isNotEqualTo(id);
+    assertThat(inventory(start()).listId()).isEqualTo(next);
+  }
+
   @Test
   void listOfTheLastReleaseIsMovedAndKeepsItsRowsInTheCluster() throws IOException {
     Path former =

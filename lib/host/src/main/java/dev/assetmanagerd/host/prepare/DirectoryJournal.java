@@ -46,6 +46,9 @@ record DirectoryJournal(List<Entry> entries, Optional<String> listId) {
   /** The host has seen the last directory of an asset go. */
   record Ended(String assetId) implements Entry {}
 
+  /** How many prepares the list has recorded so far. */
+  record Counted(long prepares) implements Entry {}
+
   /** The first line break ends a line that an earlier failure has left incomplete. */
   static String text(Stream<? extends Entry> entries) {
     String lines = entries.map(entry -> line(entry) + "\n").collect(Collectors.joining());
@@ -64,6 +67,7 @@ record DirectoryJournal(List<Entry> entries, Optional<String> listId) {
       case Missing(var directory) -> "\tmissing\t" + directory;
       case Forgotten(var directory) -> "\tforgotten\t" + directory;
       case Ended(var assetId) -> "#ended " + assetId;
+      case Counted(var prepares) -> "#count " + prepares;
     };
   }
 
@@ -103,6 +107,7 @@ record DirectoryJournal(List<Entry> entries, Optional<String> listId) {
       return switch (first) {
         case "#list" -> Optional.of(new ListId(last));
         case "#ended" -> Optional.of(new Ended(last));
+        case "#count" -> Optional.ofNullable(Longs.tryParse(last)).map(Counted::new);
         default -> Optional.empty();
       };
     }

@@ -8,6 +8,7 @@ import com.google.common.collect.Streams;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.base.JobThread;
+import dev.assetmanagerd.host.prepare.DirectoryJournal.Counted;
 import dev.assetmanagerd.host.prepare.DirectoryJournal.Ended;
 import dev.assetmanagerd.host.prepare.DirectoryJournal.Entry;
 import dev.assetmanagerd.host.prepare.DirectoryJournal.Forgotten;
@@ -41,8 +42,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A directory counts until this host has seen it go. So the host says which assets it has, and
  * which it has ended, and the cluster keeps whatever is neither: the assets of a directory that is
- * not mounted, or that an outdated copy of the list does not know. A list that was lost or damaged
- * continues under a new id, because it cannot tell when the last directory of an asset goes.
+ * not mounted. A list that was lost, is damaged, or is {@linkplain RootCounters outdated} continues
+ * under a new id, because it cannot tell when the last directory of an asset goes.
  *
  * <p>A later prepare that replaces a file in a directory also replaces its asset, and one that
  * finds the directory empty replaces all. A directory that the host may not read counts as
@@ -79,6 +80,7 @@ public final class PreparedDirectories {
   private final Path file;
   private final Optional<Path> formerFile;
   private final List<Path> roots;
+  private final RootCounters counters;
   private final JobThread thread;
   private volatile Runnable onChange = () -> {};
 
@@ -97,6 +99,7 @@ public final class PreparedDirectories {
   private final SequencedSet<String> ended = new LinkedHashSet<>();
 
   private String listId = UUID.randomUUID().toString();
+  private long prepares;
   private int linesSinceRewrite;
   private boolean loaded;
   private boolean needsSync;
@@ -115,6 +118,7 @@ public final class PreparedDirectories {
     this.file = file;
     this.formerFile = formerFile.filter(former -> !former.equals(file));
     this.roots = roots;
+    this.counters = new RootCounters(file, roots);
     this.thread = thread;
     thread.start("prepared-directories", JobSchedule.every(CHECK_INTERVAL), _ -> check());
     thread.every("missing-directories", SEARCH_INTERVAL, this::findReturned);
@@ -156,7 +160,13 @@ public final class PreparedDirectories {
               Map.copyOf(Maps.filterKeys(assetsOf(path), name -> mayExist(path + "/" + name)));
           record(Stream.concat(Stream.of(new Forgotten(path)), placed(path, still)));
         }
-        record(Stream.concat(placed(path, assets), changedMounts(path)));
+        renameIfOutdated();
+        record(
+            Streams.<Entry>concat(
+                placed(path, assets), changedMounts(path), Stream.of(new Counted(prepares + 1))));
+        if (loaded) {
+          counters.put(listId, directory, prepares);
+        }
       });
     }
   }
@@ -171,6 +181,22 @@ public final class PreparedDirectories {
         record(Stream.of(new Forgotten(directory.toString())));
       }
     });
+  }
+
+  /** A root can be mounted at any time, so one check at the start would not do. */
+  private void renameIfOutdated() {
+    if (counters.exceed(listId, prepares)) {
+      warnOfGap(file, "outdated");
+      listId = UUID.randomUUID().toString();
+      needsRewrite = true;
+    }
+  }
+
+  private static void warnOfGap(Path list, String state) {
+    log.warn(
+        "the list of prepared directories in {} is {}; the cluster keeps the assets that it has listed for 90 days, or until \"host retire\"",
+        list,
+        state);
   }
 
   private Map<String, String> assetsOf(String directory) {
@@ -209,6 +235,7 @@ public final class PreparedDirectories {
       }
       case Mounted(var directory, var points) -> mounts.put(directory, points);
       case Ended(var assetId) -> end(assetId);
+      case Counted(var count) -> prepares = Math.max(prepares, count);
       case ListId _ -> {}
     }
   }
@@ -295,6 +322,7 @@ public final class PreparedDirectories {
           ASSETS_MAX);
     }
     ended.removeAll(existing);
+    renameIfOutdated();
     List<String> before = inventory.map(Inventory::assetIds).orElse(List.of());
     List<String> now = existing.stream().limit(ASSETS_MAX).toList();
     inventory =
@@ -332,16 +360,15 @@ public final class PreparedDirectories {
         directories.keySet().stream().flatMap(directory -> placed(directory, assetsOf(directory))),
         mounts.keySet().stream().map(directory -> new Mounted(directory, mountsOf(directory))),
         missing.stream().map(Missing::new),
-        ended.stream().map(Ended::new));
+        ended.stream().map(Ended::new),
+        Stream.of(new Counted(prepares)));
   }
 
   private void load() throws IOException {
     Path source = formerFile.filter(Files::exists).filter(_ -> Files.notExists(file)).orElse(file);
     DirectoryJournal journal = DirectoryJournal.read(source);
     if (journal.listId().isEmpty() && source.toFile().length() > 0) {
-      log.warn(
-          "the list of prepared directories in {} is damaged; the cluster keeps the assets that it has listed for 90 days, or until \"host retire\"",
-          source);
+      warnOfGap(source, "damaged");
     }
     listId = journal.listId().orElse(listId);
     List<Entry> sinceStart = state().toList();
