@@ -185,6 +185,11 @@ class PreparingTest {
     Files.move(target.resolve("vmlinux"), target.resolve("console.log"));
     var _ = service.stub().prepareAssets(requestFor("vm-3", "k2").build());
     assertThat(target.resolve("vmlinux")).hasBinaryContent(bytes(5000, 2));
+
+    Files.delete(target.resolve("vmlinux"));
+    var _ = service.stub().prepareAssets(requestFor("", "k2").build());
+    var _ = service.stub().prepareAssets(requestFor("", "k1").build());
+    assertThat(target.resolve("vmlinux")).hasBinaryContent(bytes(5000, 1));
   }
 
   private PrepareAssetsRequest.Builder requestFor(String vm, String id) {

@@ -21,11 +21,19 @@ import org.slf4j.LoggerFactory;
  * the files' names.
  *
  * @param vm empty if the request names none. It may then add files, but replace none of a VM's
- * @param takesOver whether the directory may belong to another VM
+ * @param takeover when the directory may belong to another VM
  */
-public record DirectoryUser(String vm, boolean takesOver) {
+public record DirectoryUser(String vm, Takeover takeover) {
+  /** When a request may replace the files of another VM. */
+  public enum Takeover {
+    NEVER,
+    /** If they include a set. Its manifest, and the claim of a saved VM, protect it instead. */
+    OF_SET,
+    ALWAYS
+  }
+
   /** For callers that decide by themselves who may use a directory. */
-  public static final DirectoryUser UNCHECKED = new DirectoryUser("", true);
+  public static final DirectoryUser UNCHECKED = new DirectoryUser("", Takeover.ALWAYS);
 
   private static final Logger log = LoggerFactory.getLogger(DirectoryUser.class);
   private static final String ATTRIBUTE = "assetmanagerd.vm";
@@ -40,7 +48,7 @@ public record DirectoryUser(String vm, boolean takesOver) {
    */
   List<Long> check(PathHandle directory, Collection<String> replaced) throws IOException {
     List<Long> recorded = read(directory);
-    if (recorded.isEmpty() || takesOver || recorded.getFirst() == hash(vm)) {
+    if (recorded.isEmpty() || takesOver(recorded) || recorded.getFirst() == hash(vm)) {
       return recorded;
     }
     for (String name : vm.isEmpty() ? replaced : VmFiles.list(directory)) {
@@ -49,23 +57,43 @@ public record DirectoryUser(String vm, boolean takesOver) {
             Reason.IN_THE_WAY,
             directory.name().resolve(name),
             "was placed with another prepared_for (--for), and a directory belongs to one VM. Use a"
-                + " new directory, or empty this one. To discard that VM's files, set replace (--replace)",
+                + " new directory, or empty this one"
+                + (takeover == Takeover.NEVER
+                    ? ". To discard that VM's files, set replace (--replace)"
+                    : ""),
             null);
       }
     }
     return recorded;
   }
 
-  /** Records the VM and its files, once they are placed. */
-  void record(PathHandle directory, List<Long> before, List<PlacementItem> items) {
-    if (vm.isEmpty() && (before.isEmpty() || !takesOver)) {
+  private boolean takesOver(List<Long> recorded) {
+    return takeover == Takeover.ALWAYS
+        || (takeover == Takeover.OF_SET && recorded.contains(hash(FilePlacer.MANIFEST)));
+  }
+
+  /**
+   * Records the VM and its files, once they are placed.
+   *
+   * @param made the names of the items for which a new file was placed
+   */
+  void record(
+      PathHandle directory, List<Long> before, List<PlacementItem> items, Set<String> made) {
+    if (vm.isEmpty() && before.isEmpty()) {
       return;
     }
-    Set<Long> hashes = new LinkedHashSet<>(List.of(hash(vm)));
-    hashes.addAll(items.stream().map(item -> hash(item.fileName())).toList());
-    hashes.addAll(before.stream().skip(1).toList());
+    Set<Long> hashes = new LinkedHashSet<>();
+    if (!vm.isEmpty()) {
+      hashes.add(hash(vm));
+      hashes.addAll(items.stream().map(item -> hash(item.fileName())).toList());
+      hashes.addAll(before.stream().skip(1).toList());
+    } else if (!takesOver(before)) {
+      hashes.add(before.getFirst());
+      List<Long> own = made.stream().map(DirectoryUser::hash).toList();
+      before.stream().filter(name -> !own.contains(name)).forEach(hashes::add);
+    }
     ByteBuffer value = ByteBuffer.allocate(MAX_HASHES * Long.BYTES);
-    hashes.stream().limit(vm.isEmpty() ? 0 : MAX_HASHES).forEach(value::putLong);
+    hashes.stream().limit(MAX_HASHES).forEach(value::putLong);
     try {
       ContentIdAttribute.view(directory.path()).write(ATTRIBUTE, value.flip());
     } catch (IOException | UnsupportedOperationException e) {

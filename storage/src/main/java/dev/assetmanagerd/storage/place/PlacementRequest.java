@@ -192,7 +192,7 @@ final class PlacementRequest {
         created.add(new Created(target, inode));
       }
     }
-    user.record(real, recorded, items);
+    user.record(real, recorded, items, made.keySet());
   }
 
   private static void requireNoSet(PathHandle real, List<PlacementItem> items, String replaced)

@@ -20,6 +20,7 @@ import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.place.DirectoryUser;
+import dev.assetmanagerd.storage.place.DirectoryUser.Takeover;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacedFile;
 import dev.assetmanagerd.storage.place.PlacementException;
@@ -266,10 +267,10 @@ final class AssetPlacer {
     List<PlacedFile> placed =
         directory.place(
             items,
-            // For PrepareVm, the claim of the VM decides.
             call.scope().isOfVmService()
-                ? DirectoryUser.UNCHECKED
-                : new DirectoryUser(call.spec().holder(), call.spec().replace()),
+                ? new DirectoryUser("", Takeover.OF_SET)
+                : new DirectoryUser(
+                    call.spec().holder(), call.spec().replace() ? Takeover.ALWAYS : Takeover.NEVER),
             awaited,
             made -> {
               if (guard.restrictsCaller()) {
