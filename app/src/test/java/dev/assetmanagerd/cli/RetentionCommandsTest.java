@@ -52,6 +52,7 @@ class RetentionCommandsTest {
   void optionsThatAreNotGivenStayUnlessTheRuleIsReplaced() {
     cli.ok(SET);
 
+    cli.refuses("retention set bulids --max-age 1d", ExitCodes.USAGE, "would select every asset");
     assertThat(cli.ok("retention set builds --max-age 1d"))
         .containsPattern("builds +rootfs +team=web +1 +service +24h")
         .endsWith("none of its assets is garbage now");
@@ -116,7 +117,7 @@ class RetentionCommandsTest {
     for (String age : List.of("retention set a --max-age", "gc --max-age", "vm update a --ttl")) {
       cli.refuses(age + " 6m", ExitCodes.USAGE, "write 6min for minutes, or 180d for months");
     }
-    assertThat(cli.ok("retention set a --max-age 6min")).contains(" 6m");
+    assertThat(cli.ok("retention set a --replace --max-age 6min")).contains(" 6m");
     cli.refuses("retention delete kernels", ExitCodes.USAGE, "built-in");
   }
 }

@@ -179,6 +179,15 @@ public final class RetentionCommands {
       Optional.ofNullable(keep).ifPresent(rule::setKeep);
       require(
           rule.getKeep() != 0 || rule.getMaxAgeSeconds() != 0, "give --keep, --max-age or both");
+      // With a misspelt name, a change of one option would apply its age to all assets.
+      require(
+          replace
+              || !request.getExpected().getName().isEmpty()
+              || type != null
+              || !labels.isEmpty()
+              || maxAge == null,
+          "there is no rule %s, and a new one would select every asset; give --type or --label, or add --replace if you mean that",
+          TextTable.shown(name));
       var response =
           call(
               client,
