@@ -114,7 +114,12 @@ class RetentionCommandsTest {
   void ruleThatWouldNotDoWhatItSeemsToIsRefused() {
     cli.refuses("retention set a", ExitCodes.USAGE, "--keep, --max-age");
     cli.refuses("retention set a --max-age 0s", ExitCodes.USAGE, "--max-age");
-    for (String age : List.of("retention set a --max-age", "gc --max-age", "vm update a --ttl")) {
+    for (String age :
+        List.of(
+            "retention set a --max-age",
+            "gc --max-age",
+            "gc sweep --min-age",
+            "vm update a --ttl")) {
       cli.refuses(age + " 6m", ExitCodes.USAGE, "write 6min for minutes, or 180d for months");
     }
     assertThat(cli.ok("retention set a --replace --max-age 6min")).contains(" 6m");

@@ -70,6 +70,9 @@ class ConfigCheckTest {
     "ADDRESS=[0:0::1], ADDRESS=::1",
     "GC_ENABLED=Off, GC_ENABLED=false",
     "GC_MAX_AGE=6m, write 6min for minutes",
+    "GC_ORPHAN_AGE=6m, write 6min for minutes",
+    "UNDELETE_WINDOW=6m, write 6min for minutes",
+    "AUDIT_RETENTION=6m, write 6min for minutes",
     "GC_MAX_AGE=6min, GC_MAX_AGE=6m",
     "GC_MAX_AGE=30, the duration needs a unit"
   })

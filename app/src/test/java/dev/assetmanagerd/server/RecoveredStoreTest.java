@@ -67,7 +67,7 @@ class RecoveredStoreTest extends VmFixture {
     Files.writeString(young, "copied into the store just now");
     Files.setLastModifiedTime(blob, FileTime.fromMillis(0));
     servers.advance(Duration.ofMinutes(6));
-    soon(() -> assertThat(node.run("gc", "sweep", "--min-age=5m")).contains("is lifted"));
+    soon(() -> assertThat(node.run("gc", "sweep", "--min-age=5min")).contains("is lifted"));
     soon(() -> assertThat(blob).doesNotExist());
     assertThat(node.run("cluster", "status", "-o", "json")).doesNotContain("hold");
     double lifted = refusedSweeps();

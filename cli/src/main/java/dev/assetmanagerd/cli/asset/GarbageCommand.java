@@ -168,6 +168,7 @@ public final class GarbageCommand extends MutatingCommand {
   static final class SweepCommand extends RemoteCommand {
     @Option(
         names = "--min-age",
+        converter = OptionConverters.Ages.class,
         paramLabel = "DURATION",
         description =
             "Keeps blobs younger than this, and all blobs for this long after a recovery. At least 1s. Default: the node's GC_ORPHAN_AGE.")

@@ -7,7 +7,7 @@ public final class AuditOptions {
   public static final OptionGroup ALL = new OptionGroup("Audit trail");
 
   public static final Option<Duration> AUDIT_RETENTION =
-      ALL.add("AUDIT_RETENTION", OptionTypes.DURATION_OR_ZERO, "168h")
+      ALL.add("AUDIT_RETENTION", OptionTypes.AGE_OR_ZERO, "168h")
           .help(
               "How long the record of a change is kept. `0s`: nothing is recorded, and older"
                   + " records are deleted. The leader's value applies, so set the same on all"

@@ -31,7 +31,7 @@ public final class GcOptions {
           .help("How often the leader compares the store with the registry.");
 
   public static final Option<Duration> GC_ORPHAN_AGE =
-      ALL.add("GC_ORPHAN_AGE", OptionTypes.DURATION, "24h")
+      ALL.add("GC_ORPHAN_AGE", OptionTypes.AGE, "24h")
           .help("Age at which a blob without a record in the registry is deleted.");
 
   public static final Option<Duration> GC_UPLOAD_GRACE =
@@ -41,7 +41,7 @@ public final class GcOptions {
                   + " blob counts as an orphan, for example because the node has died.");
 
   public static final Option<Duration> UNDELETE_WINDOW =
-      ALL.add("UNDELETE_WINDOW", OptionTypes.DURATION_OR_ZERO, "24h")
+      ALL.add("UNDELETE_WINDOW", OptionTypes.AGE_OR_ZERO, "24h")
           .help(
               "How long a deleted or collected asset can be undeleted. Its blob stays that long."
                   + " `0s`: blobs are deleted at once. Set the same on all nodes.");

@@ -217,6 +217,10 @@ final class OptionTypes {
           "a duration above zero such as 30min, 168h or 90d",
           text -> checked(DurationText.parseAge(text), duration -> !duration.isZero()));
 
+  static final OptionType<Duration> AGE_OR_ZERO =
+      new OptionType<>(
+          "duration", "a duration such as 0s, 30min, 168h or 90d", DurationText::parseAge);
+
   static final OptionType<Duration> DURATION_OR_ZERO =
       new OptionType<>(
           "duration", "a duration such as 0s, 1500ms, 5m or 168h", DurationText::parse);
