@@ -146,12 +146,14 @@ public final class AgentService {
     ReportRequest report = mayOwnVms ? request : request.toBuilder().clearClaims().build();
     CompletableFuture<Map<String, String>> orders;
     Agent agent =
-        checked(scope, report.getAgent()).toBuilder()
+        report.getAgent().toBuilder()
+            .setId(FieldChecks.id("agent.id", report.getAgent().getId()))
+            .setIdentity(scope.callerName())
             .setErasedThrough(standing.erasedThrough(report))
             .build();
     PreparedAssets prepared = checked(report.getPrepared());
     try {
-      orders = accept(agent, report);
+      orders = accept(checked(scope, agent), report);
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.ALREADY_EXISTS) {
         // A clone may have a copy of the other agent's list.
@@ -203,7 +205,6 @@ public final class AgentService {
   }
 
   private Agent checked(CallScope scope, Agent agent) {
-    FieldChecks.id("agent.id", agent.getId());
     FieldChecks.labels("agent.labels", agent.getLabelsMap());
     FieldChecks.text("agent.version", agent.getVersion(), FieldChecks.MAX_NAME_CHARS);
     agent
@@ -215,10 +216,7 @@ public final class AgentService {
         "agent.warnings",
         String.join(" ", agent.getWarningsList()),
         FieldChecks.MAX_LOCATION_CHARS);
-    return agent.toBuilder()
-        .setIdentity(scope.callerName())
-        .setPeerAddress(peerAddress(scope, agent.getPeerAddress()))
-        .build();
+    return agent.toBuilder().setPeerAddress(peerAddress(scope, agent.getPeerAddress())).build();
   }
 
   /** An agent that listens on all addresses is reached at the one that it calls from. */

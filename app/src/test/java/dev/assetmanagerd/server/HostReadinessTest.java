@@ -26,6 +26,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -40,6 +42,19 @@ class HostReadinessTest extends HostFixture {
     soon(() -> assertThat(hosts()).contains(host));
     node.run(
         "channel", "move", "warm/" + id, id, "--warm", "--warm-timeout=20s", "--hosts=" + host);
+  }
+
+  @Test
+  void hostWhoseReportsAreInvalidKeepsTheImagesOfItsDirectories() throws Exception {
+    String tooMany =
+        IntStream.range(0, 70).mapToObj(i -> "k" + i + "=v").collect(Collectors.joining(","));
+    TestAgent agent = agent("invalid").set("NODE_LABELS", tooMany).start();
+    upload("in-use", 100);
+    soon(() -> ok(agent.prepare("in-use")));
+
+    soon(() -> assertThat(agent.get(agent.port, "/readyz").body()).contains("agent.labels"));
+    soon(() ->
+        assertThat(node.run("gc", "explain", "in-use")).contains("host invalid has a directory"));
   }
 
   @Test
