@@ -358,7 +358,7 @@ class BoundariesTest {
         AgentChecks AnyMemberClient AutomaticFormatUpgrade BlockRangeReader BucketUpload ClusterAgentQuery
         ClusterBootstrap ClusterClient ClusterJoin ClusterLeave DirectUpload FleetPrefetcher
         LineageMismatchDetector LocalBuilds MemberChanges MemberStatuses ReadAhead ReplicaCheck
-        ReplicaHashCollector StoreMover StoreService SysdumpFiles
+        ParallelTasks ReplicaHashCollector StoreMover StoreService SysdumpFiles
         """;
     String forOwnThreads =
         """
