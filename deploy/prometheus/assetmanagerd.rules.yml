@@ -527,7 +527,7 @@ groups:
 
       # Reported by the nodes, because a clone may not be scraped.
       - alert: AgentIdConflict
-        expr: increase(assetmanager_agent_conflicts_total[5m]) > 0
+        expr: increase(assetmanager_host_id_conflicts_total[5m]) > 0
         for: 10m
         labels:
           severity: warning

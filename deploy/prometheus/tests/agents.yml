@@ -96,9 +96,9 @@ tests:
   - name: AgentIdConflict  # n2 has refused a single report
     interval: 1m
     input_series:
-      - series: 'assetmanager_agent_conflicts_total{cluster="a", instance="n1"}'
+      - series: 'assetmanager_host_id_conflicts_total{cluster="a", instance="n1"}'
         values: '0+12x20'
-      - series: 'assetmanager_agent_conflicts_total{cluster="a", instance="n2"}'
+      - series: 'assetmanager_host_id_conflicts_total{cluster="a", instance="n2"}'
         values: '0 1x20'
     alert_rule_test:
       - eval_time: 9m

@@ -78,7 +78,7 @@ public record PrefetchFeature(
             agents::countConnected);
     node.meters()
         .counter(
-            "assetmanager_agent_conflicts_total",
+            "assetmanager_host_id_conflicts_total",
             "Reports that were refused, because another agent has their HOST_ID",
             agents::countConflicts);
     FleetPrefetcher fleet = new FleetPrefetcher(prefetcher, agents, links, disk);

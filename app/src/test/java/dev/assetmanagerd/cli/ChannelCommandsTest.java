@@ -111,7 +111,7 @@ class ChannelCommandsTest {
     assertThat(cli.prepared("os/stable", once)).isEqualTo("bytes of a");
     moveThrough("b");
     assertThat(cli.prepared("os/stable", once)).isEqualTo("bytes of a");
-    assertThat(cli.prepared("os/stable", "")).isEqualTo("bytes of b");
+    assertThat(cli.prepared("os/stable", " --for vm")).isEqualTo("bytes of b");
   }
 
   @Test

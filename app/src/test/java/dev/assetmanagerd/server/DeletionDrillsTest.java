@@ -217,13 +217,17 @@ class DeletionDrillsTest extends DrillFixture {
   @ValueSource(booleans = {false, true})
   void backupMayLackAnErasedBlobUnlessAnotherVmOrSetNeedsIt(boolean spared) throws Exception {
     node.set("UNDELETE_WINDOW", "0s");
+    Path image = nothing();
+    Files.writeString(image.resolve("disk"), "uploaded twice");
+    if (spared) {
+      // A hold covers only the blobs that the store had before it.
+      node.run("set", "upload", "--id=lost", image.toString());
+    }
     restartWith(spared ? Map.of(REGISTRY, nothing()) : Map.of());
     if (spared) {
       recover("");
     }
     Path empty = newBackup();
-    Path image = nothing();
-    Files.writeString(image.resolve("disk"), "uploaded twice");
     node.run("set", "upload", "--id=old", "--snapshot", image.toString());
     Path blob = blobWith("uploaded twice");
     Stream.of("web", "other").forEach(vm -> node.run("vm", "create", vm, "--from=old"));

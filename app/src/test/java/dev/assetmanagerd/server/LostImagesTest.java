@@ -14,7 +14,8 @@ class LostImagesTest extends VmFixture {
     upload("lost", 1234);
     Files.delete(blob(asset("lost")));
 
-    assertThat(agent("host").prepare("lost").body()).contains("data_loss");
+    // The agent asks several times, so its last request may find the mark already.
+    assertThat(agent("host").prepare("lost").body()).containsAnyOf("data_loss", "ASSET_UNUSABLE");
 
     soon(() -> assertThat(asset("lost").toString()).contains("ASSET_STATUS_ERROR"));
   }

@@ -170,7 +170,7 @@ final class MonthOfMetaldTest {
     soon(() -> {
       double conflicts = 0;
       for (TestNode node : nodes) {
-        conflicts += node.metric("assetmanager_agent_conflicts_total");
+        conflicts += node.metric("assetmanager_host_id_conflicts_total");
       }
       assertThat(conflicts).isPositive();
     });
