@@ -1,5 +1,6 @@
 package dev.assetmanagerd.fleet;
 
+import dev.assetmanagerd.asset.ChannelRequests;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -20,7 +21,8 @@ record HostRetirement(RegistryAccess registry, ClusterAgentQuery agents) {
 
   private RetireHostResponse retire(RetireHostRequest request) {
     String id = FieldChecks.id("host_id", request.getHostId());
-    if (!request.getForce() && isRunning(id)) {
+    HostSelector selector = ChannelRequests.hosts("host_id", id);
+    if (!request.getForce() && isRunning(id, selector)) {
       throw ApiErrors.failedPrecondition(
           "host_id: %s is a connected agent or a member of the cluster, so VMs may need its assets; to forget only the directories that it no longer reports, set force (--force)"
               .formatted(ApiErrors.quoted(id)));
@@ -30,12 +32,10 @@ record HostRetirement(RegistryAccess registry, ClusterAgentQuery agents) {
         .build();
   }
 
-  private boolean isRunning(String id) {
+  private boolean isRunning(String id, HostSelector selector) {
     return agents.nodeId().equals(id)
         || agents.links().otherIds().contains(id)
-        || RegistryAccess.await(agents.list(HostSelector.parse(id)), registry.deadline())
-            .getAgentsList()
-            .stream()
+        || RegistryAccess.await(agents.list(selector), registry.deadline()).getAgentsList().stream()
             .anyMatch(Agent::getConnected);
   }
 }

@@ -12,6 +12,7 @@ import java.io.RandomAccessFile;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -67,7 +68,12 @@ class PendingSavesTest extends SavesFixture {
     memory(agent, bytes(2, 10));
 
     takeOver(agent.start(), "restart");
-    write(vm(agent, "vm/memory"), 0, new byte[10]); // as a monitor that runs as root can
+    vmm(vm(agent, "vm"), memory);
+    // The agent would answer a visible write with a full save, so the damage keeps the time.
+    Path prepared = vm(agent, "vm/memory");
+    FileTime placed = Files.getLastModifiedTime(prepared);
+    write(prepared, 0, new byte[10]);
+    Files.setLastModifiedTime(prepared, placed);
     dirty(agent, memory, 3);
     String after = accepted(agent, "restart", DIFF);
     assertThat(resume(agent.start(), after)).isEqualTo(memory);
