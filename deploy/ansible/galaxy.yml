@@ -1,7 +1,7 @@
 ---
 namespace: assetmanagerd
 name: cluster
-version: 2.3.0
+version: 2.4.0
 readme: README.md
 authors:
   - The assetmanagerd authors
