@@ -3,6 +3,7 @@ package dev.assetmanagerd.server.daemon;
 import com.google.common.net.InetAddresses;
 import com.google.gson.JsonObject;
 import com.linecorp.armeria.common.HttpHeaderNames;
+import com.linecorp.armeria.common.HttpMethod;
 import com.linecorp.armeria.common.HttpRequest;
 import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.common.HttpStatus;
@@ -70,14 +71,19 @@ final class RebindingGuard implements DecoratingHttpServiceFunction {
 
   /**
    * A page with HTTPS is behind a proxy, or has another origin than this server. A browser sends no
-   * origin with a GET, and without HTTPS no Sec-Fetch headers either, which leaves its own name.
+   * origin with a GET, and without HTTPS no Sec-Fetch headers either. That leaves its own name,
+   * which a page in Firefox can change, and Accept-Language, which it can empty but not remove. The
+   * fetch of Node.js sends that header too, but with Sec-Fetch-Mode, which no page can set.
    */
   private boolean needsOwnName(RequestHeaders headers) {
     String origin = headers.get(HttpHeaderNames.ORIGIN);
     return origin != null
         ? !origin.startsWith("https://") && !origins.contains(origin)
         : headers.contains(HttpHeaderNames.SEC_FETCH_SITE)
-            || headers.get(HttpHeaderNames.USER_AGENT, "").contains("Gecko");
+            || headers.get(HttpHeaderNames.USER_AGENT, "").contains("Gecko")
+            || ((headers.method() == HttpMethod.GET || headers.method() == HttpMethod.HEAD)
+                && headers.contains(HttpHeaderNames.ACCEPT_LANGUAGE)
+                && !headers.contains(HttpHeaderNames.SEC_FETCH_MODE));
   }
 
   private boolean isOwn(String name) {

@@ -112,9 +112,11 @@ class HttpServersTest {
           403 | shop.test           | origin: null
           403 | shop.test           | user-agent: Mozilla/5.0 AppleWebKit/537.36 (KHTML, like Gecko)
           403 | 127.0.0.1.shop.test | sec-fetch-site: same-origin
+          403 | shop.test           | user-agent: curl/8 + accept-language: en-US
+          403 | shop.test           | user-agent: curl/8 + accept-language:
           200 | shop.test           | user-agent: curl/8
           200 | shop.test           | user-agent: Mozilla/5.0 (Windows NT 10.0) PowerShell/7.5
-          200 | shop.test           | sec-fetch-mode: cors
+          200 | shop.test           | sec-fetch-mode: cors + accept-language: *
           200 | proxy.test          | origin: https://proxy.test
           200 | node.test           | origin: http://allowed.test:81
           200 | Allowed.test:81     | sec-fetch-site: none
@@ -123,13 +125,13 @@ class HttpServersTest {
           200 | [::1]:80            | origin: http://[::1]:80
           200 | [::1]               | origin: http://[::1]
           """)
-  void onlyBrowsersMustUseANameOfTheServer(int status, String host, String header)
+  void onlyBrowsersMustUseANameOfTheServer(int status, String host, String headers)
       throws Exception {
     Socket socket = connect();
     send(
         socket,
         "GET /quick HTTP/1.1\r\nconnection: close\r\nhost: %s\r\n%s\r\n\r\n"
-            .formatted(host, header));
+            .formatted(host, headers.replace(" + ", "\r\n")));
 
     assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
         .startsWith("HTTP/1.1 " + status)
