@@ -116,8 +116,9 @@ class PreparedDirectoriesTest {
       list.append("image%1$d\tdisk\t%2$s/%1$d\n\tmissing\t%2$s/%1$d\n".formatted(i, root));
     }
     Files.writeString(root.resolve("list"), list);
-    Files.delete(running);
     PreparedDirectories directories = start();
+    Files.delete(running);
+    assertThat(check(directories)).contains(List.of());
 
     for (String name : List.of("running", "0", "1")) {
       Files.createDirectory(root.resolve(name));
@@ -241,6 +242,43 @@ class PreparedDirectoriesTest {
     try (var _ = ScratchFileSystem.tmpfsAt(point, "size=1m")) {
       assertThat(inventory(directories).ended()).containsExactly("image");
     }
+  }
+
+  @Test
+  void directoryOfTheLastReleaseIsUnknownUntilItsFileSystemIsMounted() throws IOException {
+    Path other = Files.createDirectories(root.resolve("jails/other"));
+    Path point = Files.createDirectories(root.resolve("jails/pool"));
+    Path vm = point.resolve("vm");
+    Files.writeString(
+        root.resolve("list"), "image\tdisk\t%s\nkept\tdisk\t%s\n".formatted(vm, other));
+    assertThat(inventory(start()).ended()).isEmpty();
+    PreparedDirectories directories = start();
+    assertThat(inventory(directories).ended()).isEmpty();
+
+    try (var _ = ScratchFileSystem.tmpfsAt(point, "size=1m")) {
+      Files.createDirectory(vm);
+      assertThat(check(directories)).contains(List.of("image", "kept"));
+      Files.delete(vm);
+      assertThat(inventory(directories).ended()).containsExactly("image");
+    }
+  }
+
+  @Test
+  void laterMountEndsNeitherADirectoryThatItHidesNorOneThatHasMovedToIt() throws IOException {
+    Path jails = root.resolve("jails");
+    PreparedDirectories directories = start();
+    directories.add(Files.createDirectories(jails.resolve("hidden")), Map.of("disk", "hidden"));
+    directories.add(Files.createDirectories(jails.resolve("moved")), Map.of("disk", "moved"));
+    assertThat(check(directories)).contains(List.of("hidden", "moved"));
+    Files.delete(jails.resolve("moved"));
+
+    try (var _ = ScratchFileSystem.tmpfsAt(jails, "size=1m")) {
+      Files.createDirectory(jails.resolve("moved"));
+      assertThat(check(directories)).contains(List.of("moved"));
+      assertThat(inventory(directories).ended()).isEmpty();
+    }
+    assertThat(check(directories)).contains(List.of("hidden"));
+    assertThat(inventory(directories).ended()).isEmpty();
   }
 
   @ParameterizedTest

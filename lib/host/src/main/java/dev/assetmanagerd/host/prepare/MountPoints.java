@@ -7,13 +7,16 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Where the path of a directory enters another file system. While one of those is not mounted, a
+ * Where the path of a directory enters another file system. While the path has other mounts, a
  * missing directory may still exist. Device numbers are not kept, because a reboot changes them.
  *
  * @param depths has bit N set if the path's first N names are a mount point
  */
 record MountPoints(long depths) {
   static final MountPoints NONE = new MountPoints(0);
+
+  /** Matches no path, because "/" never counts as a mount point. */
+  private static final MountPoints UNKNOWN = new MountPoints(-1);
 
   static MountPoints of(Path directory) {
     long depths = 0;
@@ -24,14 +27,27 @@ record MountPoints(long depths) {
   }
 
   /**
-   * Whether all are still mounted. One below a root may also have been removed, as the file system
-   * of a single VM is.
+   * For a missing directory whose mounts nobody has recorded. The rest of its path may be an empty
+   * mount point, unless it still leads to another prepared directory.
+   */
+  static MountPoints ofMissing(Path directory, List<Path> existing) {
+    Path rest = directory;
+    while (Files.notExists(rest, LinkOption.NOFOLLOW_LINKS) && rest.getParent() != null) {
+      rest = rest.getParent();
+    }
+    Path deepest = rest;
+    return existing.stream().anyMatch(other -> other.startsWith(deepest)) ? of(directory) : UNKNOWN;
+  }
+
+  /**
+   * Whether the path has exactly these mounts, so that none is absent and none hides the directory.
+   * One below a root may also have been removed, as the file system of a single VM is.
    *
    * @param roots the host's PREPARE_ROOTS
    */
-  boolean areMounted(Path directory, List<Path> roots) {
+  boolean areUnchanged(Path directory, List<Path> roots) {
     for (Path at = directory; at != null; at = at.getParent()) {
-      if ((depths & bitOf(at)) != 0 && !isMountPoint(at) && !wasRemoved(at, roots)) {
+      if (((depths & bitOf(at)) != 0) != isMountPoint(at) && !wasRemoved(at, roots)) {
         return false;
       }
     }

@@ -279,6 +279,16 @@ public final class PreparedDirectories {
         missing.stream()
             .filter(directory -> Files.exists(Path.of(directory)))
             .flatMap(directory -> placed(directory, assetsOf(directory))));
+    // An operator may have moved the directories to another file system.
+    record(notMissing().stream().flatMap(this::changedMountsIfExisting));
+  }
+
+  /** Looks twice, because a file system can be unmounted at any moment. */
+  private Stream<Entry> changedMountsIfExisting(String directory) {
+    Path path = Path.of(directory);
+    return Files.exists(path)
+        ? changedMounts(directory).filter(_ -> Files.exists(path))
+        : Stream.of();
   }
 
   private void check() {
@@ -306,7 +316,7 @@ public final class PreparedDirectories {
     for (String directory : notMissing()) {
       if (mayExist(directory)) {
         existing.addAll(assetsOf(directory).values());
-      } else if (!mountsOf(directory).areMounted(Path.of(directory), roots)) {
+      } else if (!mountsOf(directory).areUnchanged(Path.of(directory), roots)) {
         unmounted.addAll(assetsOf(directory).values());
       } else if (!mayExist(directory)) { // its file system may have just been mounted
         record(Stream.of(new Missing(directory)));
@@ -373,11 +383,15 @@ public final class PreparedDirectories {
     listId = journal.listId().orElse(listId);
     List<Entry> sinceStart = state().toList();
     Stream.concat(journal.entries().stream(), sinceStart.stream()).forEach(this::apply);
-    // The file systems may have been rearranged while the host was down.
-    notMissing().stream()
-        .filter(directory -> Files.exists(Path.of(directory)))
-        .flatMap(this::changedMounts)
-        .forEach(this::apply);
+    if (journal.entries().stream()
+        .noneMatch(ListId.class::isInstance)) { // 0.5.0 recorded no mounts
+      List<Path> existing = notMissing().stream().map(Path::of).filter(Files::exists).toList();
+      for (String directory : notMissing()) {
+        if (!mayExist(directory)) {
+          apply(new Mounted(directory, MountPoints.ofMissing(Path.of(directory), existing)));
+        }
+      }
+    }
     loaded = true;
     needsRewrite = true;
     findReturned();
