@@ -225,6 +225,19 @@ class PreparedDirectoriesTest {
     assertThat(inventory(start())).isEqualTo(expected);
   }
 
+  @Test
+  void listThatTheLastReleaseBeganAfterADowngradeIsAdded() throws IOException {
+    start().add(Files.createDirectory(root.resolve("vm")), Map.of("disk", "before"));
+    Path former = Files.writeString(root.resolve("former"), "between\tdisk\t" + root + "\n");
+
+    assertThat(check(start())).contains(List.of("before", "between"));
+    assertThat(former).doesNotExist();
+
+    Files.createSymbolicLink(former, root.resolve("list"));
+    assertThat(check(start())).contains(List.of("before", "between"));
+    assertThat(former).as("a second name of the list itself").exists();
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"jails", "jails/pool"})
   void directoryIsUnknownWhileItsFileSystemIsNotMounted(String mountPoint) throws IOException {

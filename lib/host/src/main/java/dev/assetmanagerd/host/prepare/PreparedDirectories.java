@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -375,19 +376,27 @@ public final class PreparedDirectories {
   }
 
   private void load() throws IOException {
-    Path source = formerFile.filter(Files::exists).filter(_ -> Files.notExists(file)).orElse(file);
+    Optional<Path> former = formerFile.filter(Files::exists);
+    if (former.isPresent() && Files.exists(file) && Files.isSameFile(former.get(), file)) {
+      former = Optional.empty();
+    }
+    Path source = former.filter(_ -> Files.notExists(file)).orElse(file);
     DirectoryJournal journal = DirectoryJournal.read(source);
     if (journal.listId().isEmpty() && source.toFile().length() > 0) {
       warnOfGap(source, "damaged");
     }
+    List<Entry> entries = new ArrayList<>(journal.entries());
+    if (former.isPresent() && source.equals(file)) { // 0.5.0 has run again, after a downgrade
+      entries.addAll(DirectoryJournal.read(former.get()).entries());
+    }
     listId = journal.listId().orElse(listId);
-    List<Entry> sinceStart = state().toList();
-    Stream.concat(journal.entries().stream(), sinceStart.stream()).forEach(this::apply);
-    if (journal.entries().stream()
-        .noneMatch(ListId.class::isInstance)) { // 0.5.0 recorded no mounts
+    entries.addAll(state().toList());
+    entries.forEach(this::apply);
+    // 0.5.0 recorded no mounts.
+    if (former.isPresent() || entries.stream().noneMatch(ListId.class::isInstance)) {
       List<Path> existing = notMissing().stream().map(Path::of).filter(Files::exists).toList();
       for (String directory : notMissing()) {
-        if (!mayExist(directory)) {
+        if (!mayExist(directory) && !mounts.containsKey(directory)) {
           apply(new Mounted(directory, MountPoints.ofMissing(Path.of(directory), existing)));
         }
       }
@@ -395,9 +404,9 @@ public final class PreparedDirectories {
     loaded = true;
     needsRewrite = true;
     findReturned();
-    if (!source.equals(file)) {
+    if (former.isPresent()) {
       save();
-      Files.delete(source);
+      Files.delete(former.get());
     }
   }
 
