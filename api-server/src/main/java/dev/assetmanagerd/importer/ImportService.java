@@ -231,7 +231,7 @@ public final class ImportService implements AutoCloseable {
   }
 
   private ImportPreview preview(Function<RegistryView, ImportPreview> query) {
-    return registry.readLinearizableAndWait(registry.deadlineAfterTransfer(), query::apply);
+    return registry.readLinearizableAndWait(registry.deadlineAfterTransfer(), query);
   }
 
   private Outcome propose(CallScope scope, Command.Builder command) {
