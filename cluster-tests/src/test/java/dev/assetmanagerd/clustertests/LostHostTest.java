@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
@@ -101,10 +102,11 @@ final class LostHostTest {
       TestCluster cluster, Namespaces network, Node victim, List<Node> others) {
     network.part(List.of(victim.id()), others.stream().map(Node::id).toList());
     inHost(victim, "sysctl -qw net.ipv4.tcp_orphan_retries=1");
+    assertThat(connectionsTo(others, victim)).isNotEmpty();
     cluster.kill(victim);
-    await("the host of " + victim + " knows no connection any more")
+    await("the host of " + victim + " has forgotten its connections to the others")
         .atMost(FLOW_MAX)
-        .until(() -> inHost(victim, TABLES).lines().noneMatch(LostHostTest::isOpen));
+        .untilAsserted(() -> assertThat(connectionsTo(others, victim)).isEmpty());
     network.heal();
   }
 
@@ -113,8 +115,11 @@ final class LostHostTest {
         Stream.concat(node.host().enter().stream(), Stream.of(command.split(" "))).toList());
   }
 
-  /** Returns whether data can still be sent in this state; see proc(5). */
-  private static boolean isOpen(String row) {
-    return row.matches("\\s*\\d+: \\S+ \\S+ (?!06)[0-9A-F]{2} .*");
+  /** Lists the connections that can still send. Those to this test's clients do not matter. */
+  private static List<String> connectionsTo(List<Node> others, Node node) {
+    return others.stream()
+        .map(other -> "ss -Htn state connected exclude time-wait dst " + other.host().raftHost())
+        .flatMap(command -> inHost(node, command).lines())
+        .toList();
   }
 }
