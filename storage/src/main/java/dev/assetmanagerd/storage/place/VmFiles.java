@@ -35,6 +35,9 @@ import java.util.stream.Stream;
  * memory for the ranges of all files is limited. Not thread-safe.
  */
 public final class VmFiles implements AutoCloseable {
+  private static final long MIN_MEASURED_BYTES = 16 << 20;
+  private static final int MAX_MEASURED_FILES = 8;
+
   public static final int MAX_LISTED = 256;
 
   /** Stands for the bytes of a name that are not text. */
@@ -288,15 +291,23 @@ public final class VmFiles implements AutoCloseable {
     return DiskSpace.at(directory.path());
   }
 
-  /** Estimates the data in the VM's own writable files. It leaves out those that cannot be read. */
+  /**
+   * Estimates the data in the VM's own writable files. It leaves out those that cannot be read.
+   * Finding the holes of a fragmented file takes long, so only a few large files are measured, and
+   * the others count with their whole size.
+   */
   public long writableBytes() throws IOException {
     long bytes = 0;
+    long diskBytes = disk().totalBytes();
+    int measured = 0;
     for (String name : names()) {
       try (PathHandle file = directory.child(Path.of(name))) {
         Inode inode = file.inode();
         if (inode.isRegularFile()
             && inode.permissions().contains(PosixFilePermission.OWNER_WRITE)) {
-          bytes += SparseFiles.dataBytes(file.readable());
+          boolean measures = inode.size() > MIN_MEASURED_BYTES && measured++ < MAX_MEASURED_FILES;
+          bytes +=
+              measures ? SparseFiles.dataBytes(file.readable()) : Math.min(inode.size(), diskBytes);
         }
       } catch (IOException | InvalidPathException e) {
         // A save that needs this file reports the cause.
