@@ -136,7 +136,7 @@
     <excludedGroups>slow</excludedGroups>
     <groups/>
     <histories.count>40</histories.count>
-    <test.forks>2</test.forks>
+    <test.forks>2</test.forks> <!-- each JVM loads and compiles the program again -->
     <test.agent/>
     <!-- Tests print to target/surefire-reports. OutputOfFailures shows that for those that fail. -->
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
@@ -716,7 +716,6 @@
       <properties>
         <excludedGroups/>
         <histories.count>1000</histories.count>
-        <test.forks>4</test.forks> <!-- slow tests wait more than they compute -->
       </properties>
     </profile>
     <profile>

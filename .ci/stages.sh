@@ -153,6 +153,7 @@ check_that_no_test_is_left_out() {
 
 stage_package() {
   build
+  use_only_idle_cores
   deploy/package/check
 }
 

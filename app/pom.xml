@@ -196,7 +196,7 @@
               <execution>
                 <id>default-test</id>
                 <configuration>
-                  <excludedGroups>slow &amp; !process-state,${excludedGroups}</excludedGroups>
+                  <excludedGroups>slow,${excludedGroups}</excludedGroups>
                 </configuration>
               </execution>
               <execution>
@@ -206,7 +206,7 @@
                   <goal>test</goal>
                 </goals>
                 <configuration>
-                  <excludedGroups>!slow | process-state,${excludedGroups}</excludedGroups>
+                  <excludedGroups>!slow,${excludedGroups}</excludedGroups>
                   <forkCount>1</forkCount>
                   <runOrder>alphabetical</runOrder>
                   <reportNameSuffix>concurrent</reportNameSuffix>

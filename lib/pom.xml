@@ -106,11 +106,5 @@
         </dependency>
       </dependencies>
     </profile>
-    <profile>
-      <id>full</id>
-      <properties>
-        <test.forks>3</test.forks> <!-- each JVM loads and compiles the whole program -->
-      </properties>
-    </profile>
   </profiles>
 </project>

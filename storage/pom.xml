@@ -11,10 +11,6 @@
   <artifactId>assetmanagerd-storage</artifactId>
   <name>assetmanagerd :: storage</name>
 
-  <properties>
-    <test.forks>2</test.forks> <!-- also in the full build: each starts S3 servers of its own -->
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>

@@ -13,7 +13,7 @@
   <description>What every server needs: configuration, access control, logs, metrics and traces</description>
 
   <properties>
-    <test.forks>2</test.forks> <!-- starting more JVMs costs more than it saves -->
+    <test.forks>1</test.forks> <!-- starting more JVMs costs more than it saves -->
   </properties>
 
   <dependencies>

@@ -13,7 +13,7 @@
   <description>Serves Connect, gRPC and gRPC-Web, and knows nothing of assets</description>
 
   <properties>
-    <test.forks>2</test.forks> <!-- starting more JVMs costs more than it saves -->
+    <test.forks>1</test.forks> <!-- starting more JVMs costs more than it saves -->
   </properties>
 
   <dependencies>

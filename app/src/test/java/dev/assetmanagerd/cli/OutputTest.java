@@ -385,8 +385,7 @@ class OutputTest {
     // Logback warns on standard output if it finds several logback-test.xml.
     String program =
         "am() { \"$JAVA\" %s -Dlogback.configurationFile= $OPTIONS %s \"$@\"; }; "
-            .formatted(
-                String.join(" ", TestJvm.options("-XX:TieredStopAtLevel=1")), Main.class.getName());
+            .formatted(String.join(" ", TestJvm.options(TestJvm.QUICK)), Main.class.getName());
     Path out = directory.resolve("shell.out");
     Path err = directory.resolve("shell.err");
     ProcessBuilder builder =

@@ -128,7 +128,8 @@ class DevCommandTest {
         new ProcessBuilder(
                 TestJvm.command(
                     "-Xmx128m",
-                    "-Dassetmanagerd.node.jvm=" + String.join(" ", TestJvm.options("-Xmx256m")),
+                    "-Dassetmanagerd.node.jvm="
+                        + String.join(" ", TestJvm.options(TestJvm.QUICK, "-Xmx256m")),
                     "-cp",
                     System.getProperty("java.class.path"),
                     "dev.assetmanagerd.server.Main",

@@ -22,7 +22,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  * once found something, then with new ones.
  */
 @Tag("slow")
-@Tag("process-state")
 @Tag("operations")
 class FuzzingTest {
   private static final Path WORK = Path.of("target", "fuzz").toAbsolutePath();
@@ -70,16 +69,17 @@ class FuzzingTest {
       assertThat(ended).as("has ended; %s says:\n%s", output, end(output)).isTrue();
       assertThat(jazzer.exitValue()).as("exit code; %s says:\n%s", output, end(output)).isZero();
     } finally {
-      jazzer.destroyForcibly();
+      jazzer.descendants().forEach(ProcessHandle::destroyForcibly);
     }
   }
 
   private static List<String> command(Class<?> target, Path work) throws IOException {
     Path corpus = Files.createDirectories(work.resolve("corpus"));
-    List<String> command = new ArrayList<>();
+    // Linux counts the peak memory of a process's parent as its own, and this JVM can be large.
+    List<String> command = new ArrayList<>(List.of("sh", "-c", "\"$@\"; exit $?", "sh"));
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     if (SHORT) { // the optimising compiler would take longer than the run
-      command.addAll(TestJvm.options("-XX:TieredStopAtLevel=1", "--limit-modules=" + MODULES));
+      command.addAll(TestJvm.options(TestJvm.QUICK, "--limit-modules=" + MODULES));
     }
     command.addAll(
         List.of("-Xmx512m", "-XX:-UsePerfData", "-Djdk.attach.allowAttachSelf=true", "-cp"));
@@ -92,8 +92,7 @@ class FuzzingTest {
     command.add("-max_total_time=" + SECONDS);
     command.add("-seed=" + SEED);
     command.add("-timeout=60"); // seconds for one input
-    // The peak that Linux reports starts at that of this JVM. -Xmx limits heap and direct buffers.
-    command.add("-rss_limit_mb=4096");
+    command.add("-rss_limit_mb=4096"); // -Xmx limits heap and direct buffers
     command.add("-max_len=" + (target == PullFuzzers.Archives.class ? 8192 : 2000));
     command.add("-artifact_prefix=" + work + "/");
     command.add(corpus.toString());

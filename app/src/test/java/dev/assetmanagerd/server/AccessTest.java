@@ -58,11 +58,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
 /** Calls every method of a node in every role. */
 @Tag("slow")
-@Tag("process-state")
+@Isolated
 class AccessTest {
 
   private static final Logger LOGGER = (Logger) LoggerFactory.getLogger("audit");

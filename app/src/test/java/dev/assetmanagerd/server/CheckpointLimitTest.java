@@ -5,9 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 @Tag("slow")
-@Tag("process-state")
+@Isolated
 class CheckpointLimitTest extends VmFixture {
   @Test
   void saveSucceedsOnceACheckpointIsRemoved() throws Exception {

@@ -199,10 +199,7 @@ class DefaultInstallationTest {
     List<String> words =
         new ArrayList<>(
             TestJvm.command(
-                "-XX:TieredStopAtLevel=1",
-                "-cp",
-                System.getProperty("java.class.path"),
-                Main.class.getName()));
+                TestJvm.QUICK, "-cp", System.getProperty("java.class.path"), Main.class.getName()));
     words.addAll(List.of(command.split(" ", -1)));
     ProcessBuilder builder = new ProcessBuilder(words).redirectErrorStream(true);
     builder.environment().putAll(node.environment());

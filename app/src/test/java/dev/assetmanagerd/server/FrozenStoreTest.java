@@ -32,13 +32,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /**
  * A node whose directory of blobs hangs in the kernel. The test freezes a file system, so it needs
  * root.
  */
 @Tag("slow")
-@Tag("process-state")
+@Isolated
 @Tag("root")
 @Timeout(120)
 class FrozenStoreTest {

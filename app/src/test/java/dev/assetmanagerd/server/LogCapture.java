@@ -6,7 +6,7 @@ import dev.assetmanagerd.process.RecentLogBuffer;
 import java.util.List;
 import org.slf4j.LoggerFactory;
 
-/** Collects the log as the product formats it. Tests that use it need the tag "process-state". */
+/** Collects the log as the product formats it. Tests that use it must be {@code @Isolated}. */
 final class LogCapture {
   private LogCapture() {}
 

@@ -28,11 +28,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.opentest4j.TestAbortedException;
 
 /** Compares the metrics that nodes and agents show with the page that documents them. */
 @Tag("slow")
-@Tag("process-state")
+@Isolated
 class MetricsPageTest {
   private static final String ASSETS = "asset.v1.AssetManagerService/";
   private static final Path DOCUMENTATION = Path.of("..", "docs", "operations", "metrics.md");

@@ -32,13 +32,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.OptionSpec;
 
 /** Puts a secret wherever a caller can, and searches errors and logs for it. */
 @Tag("slow")
-@Tag("process-state")
+@Isolated
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class MistypedSecretsTest {
   private static final String SECRET = "hunter2";

@@ -71,7 +71,7 @@ final class NativeLibrariesTest {
     ProcessBuilder builder =
         new ProcessBuilder(
                 TestJvm.command(
-                    "-XX:TieredStopAtLevel=1",
+                    TestJvm.QUICK,
                     "-Djava.io.tmpdir=" + tmp,
                     "-cp",
                     System.getProperty("java.class.path"),

@@ -31,12 +31,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Nobody gets the bytes of a VM without a record. */
 @Tag("slow")
-@Tag("process-state")
+@Isolated
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class VmReadsTest {
   @RegisterExtension final Servers servers = new Servers();

@@ -24,13 +24,14 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
 
 /** What a host does with a VM's settings and its pulled image. VmsFromImagesTest boots them. */
 @Tag("slow")
-@Tag("process-state")
+@Isolated
 class VmSettingsTest extends SavesFixture {
   private static final String SECRET = "hunter2-of-this-vm";
   private static final String SETTINGS = ", 'settings': {'env': {'PASSWORD': '" + SECRET + "'}}";

@@ -62,7 +62,7 @@ public record ClusterOptions(
         nodes,
         directory,
         Map.of(),
-        TestJvm.options("-Xmx512m", "-Xmn24m"),
+        TestJvm.options(TestJvm.QUICK, "-Xmx512m", "-Xmn24m"),
         false,
         Optional.empty(),
         new Loopback(),

@@ -113,7 +113,14 @@ public final class ProductProgram {
     return command(ClassArchive.jvmArguments(List.of()), arguments);
   }
 
-  /** Does the same with these arguments of the JVM instead of a class archive. */
+  /** Returns the command line of an agent for small files. */
+  public static List<String> agent() {
+    List<String> jvm = new ArrayList<>(ClassArchive.jvmArguments(List.of()));
+    jvm.add(TestJvm.QUICK);
+    return command(jvm, List.of("agent"));
+  }
+
+  /** Returns the command line with these arguments of the JVM instead of a class archive. */
   public static List<String> command(List<String> jvmArguments, List<String> arguments) {
     List<String> jvm = new ArrayList<>(jvmArguments());
     jvm.addAll(jvmArguments);

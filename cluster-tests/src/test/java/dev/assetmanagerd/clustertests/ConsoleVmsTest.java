@@ -73,7 +73,9 @@ class ConsoleVmsTest {
             1,
             options ->
                 options
-                    .withJvm(TestJvm.options("-Xmx512m", "-Xmn24m", VmRecoveryTest.FAST_POLLS))
+                    .withJvm(
+                        TestJvm.options(
+                            TestJvm.QUICK, "-Xmx512m", "-Xmn24m", VmRecoveryTest.FAST_POLLS))
                     .with("UNDELETE_WINDOW", "2h")
                     .with("ACCESS_TOKENS_FILE", tokens.toString())
                     .with("BUILDER", "builtin")

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.assetmanagerd.testsupport.FreePorts;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -111,7 +112,7 @@ final class TourTest {
           List.of(
               "env",
               "JAVA_HOME=" + System.getProperty("java.home"),
-              "ASSETMANAGERD_JAVA_OPTS=" + CopiedProgram.JAVA_OPTIONS,
+              "ASSETMANAGERD_JAVA_OPTS=" + CopiedProgram.JAVA_OPTIONS + " " + TestJvm.QUICK,
               work + "/program/assetmanagerd");
     } else {
       words = ProductProgram.command(List.of());

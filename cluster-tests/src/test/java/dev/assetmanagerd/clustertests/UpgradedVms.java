@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.testsupport.FakeFirecracker;
 import dev.assetmanagerd.testsupport.FreePorts;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -237,13 +238,14 @@ final class UpgradedVms implements AutoCloseable {
     }
 
     void startOld() {
-      List<String> command = new ArrayList<>(ProductProgram.command(List.of(), List.of("agent")));
+      List<String> command =
+          new ArrayList<>(ProductProgram.command(List.of(TestJvm.QUICK), List.of("agent")));
       command.set(command.indexOf("-cp") + 1, ProductProgram.classPathOf(oldTree));
       start(command);
     }
 
     void startNew() {
-      start(ProductProgram.command(List.of("agent")));
+      start(ProductProgram.agent());
     }
 
     private void start(List<String> command) {

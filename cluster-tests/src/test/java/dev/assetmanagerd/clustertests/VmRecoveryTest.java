@@ -82,7 +82,7 @@ final class VmRecoveryTest {
         options ->
             bucket
                 .asStore(options)
-                .withJvm(TestJvm.options("-Xmx512m", FAST_POLLS))
+                .withJvm(TestJvm.options(TestJvm.QUICK, "-Xmx512m", FAST_POLLS))
                 .withLastingLeaders();
     cluster = clusters.start(3, onBucket);
     uploadImage();

@@ -12,6 +12,12 @@ import java.util.stream.Stream;
 
 /** Starts JVMs with the options of {@code test-jvm.options}, which Maven's own tests have too. */
 public final class TestJvm {
+  /**
+   * For a JVM that hashes little. Without the optimising compiler, its code needs no counters, and
+   * takes a tenth less time.
+   */
+  public static final String QUICK = "-XX:TieredStopAtLevel=1";
+
   private static final List<String> OPTIONS = read();
 
   private TestJvm() {}

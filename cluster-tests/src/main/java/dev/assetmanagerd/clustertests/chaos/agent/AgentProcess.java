@@ -39,13 +39,12 @@ public final class AgentProcess implements AutoCloseable {
   /** The agent is told of one node, and has to learn the others. */
   public AgentProcess(TestCluster cluster, Path directory, Map<String, String> options)
       throws IOException {
-    this(cluster, directory, options, ProductProgram.command(List.of("agent")), true);
+    this(cluster, directory, options, ProductProgram.agent(), true);
   }
 
   /** Starts an agent that does not need Python. It cannot be restarted. */
   public static AgentProcess unsupervised(TestCluster cluster, Path directory) throws IOException {
-    return new AgentProcess(
-        cluster, directory, Map.of(), ProductProgram.command(List.of("agent")), false);
+    return new AgentProcess(cluster, directory, Map.of(), ProductProgram.agent(), false);
   }
 
   AgentProcess(

@@ -76,7 +76,7 @@ record VmHost(
             .map(line -> line.address().replace("127.0.0.1", "relay.test"))
             .collect(Collectors.joining(",")));
     Path failPoints = Files.createDirectories(directory.resolve("fail-points-" + id));
-    List<String> program = new ArrayList<>(ProductProgram.command(List.of("agent")));
+    List<String> program = new ArrayList<>(ProductProgram.agent());
     program.add(1, "-Dassetmanagerd.failpoints=" + failPoints);
     Path bootId =
         Files.writeString(directory.resolve("boot-id-" + id), UUID.randomUUID().toString());
