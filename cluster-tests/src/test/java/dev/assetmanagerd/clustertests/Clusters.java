@@ -16,7 +16,7 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 /**
  * Starts clusters for tests, prints their nodes' output when a test fails, and stops them after the
  * test (in an instance field) or after the class (in a static field). Only the cluster that tests
- * share keeps running until the JVM ends.
+ * share keeps running, until a test starts another one.
  */
 final class Clusters
     implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback {
@@ -42,6 +42,7 @@ final class Clusters
 
   /** Starts a cluster with other settings. */
   TestCluster start(int nodes, UnaryOperator<ClusterOptions> change) {
+    endSpare(); // idle nodes would soon cost more than starting them again
     TestCluster cluster = TestCluster.start(change.apply(ClusterOptions.of(nodes, directory())));
     open.add(cluster);
     return cluster;
@@ -70,6 +71,7 @@ final class Clusters
     if (spare != null) {
       spare.close();
       spare.discardData();
+      spare = null;
     }
   }
 
@@ -80,6 +82,7 @@ final class Clusters
 
   /** Does the same with other settings. */
   TestCluster prepare(int nodes, UnaryOperator<ClusterOptions> change) {
+    endSpare();
     TestCluster cluster = TestCluster.prepare(change.apply(ClusterOptions.of(nodes, directory())));
     open.add(cluster);
     return cluster;
