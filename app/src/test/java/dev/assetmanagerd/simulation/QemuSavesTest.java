@@ -158,6 +158,17 @@ class QemuSavesTest {
     play(
         "start -object memory-backend-ram,id=m,size=1M -device ivshmem-plain,memdev=m; enable xbzrle",
         (host, calls, directory) -> {
+          run(
+              directory,
+              "qmp drive-mirror \"'job-id': 'move', 'device': 'ide0-hd0', 'target': '$HOST/copy', 'sync': 'full', 'speed': 1\"");
+          assertThat(refusal(host, calls)).contains("block job \"move\"");
+          run(
+              directory,
+              """
+              qmp block-job-cancel "'device': 'move'"
+              while [[ $(qmp query-block-jobs) == *move* ]]; do :; done
+              """);
+
           assertThat(refusal(host, calls)).contains("has refused migrate");
 
           assertThat(

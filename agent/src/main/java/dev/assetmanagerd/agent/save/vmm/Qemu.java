@@ -70,6 +70,7 @@ final class Qemu implements Vmm {
     if (state.equals("paused") && wouldAbort()) {
       throw cannotSaveUntilItRuns("it was loaded with late-block-activate");
     }
+    requireNoBlockJob();
     requirePlainMigration();
     boolean skipsShared = enabledCapabilities().contains(IGNORE_SHARED);
     Json memory = qmp.call("query-memory-size-summary", "");
@@ -112,6 +113,20 @@ final class Qemu implements Vmm {
             || qmp.call("query-named-block-nodes", "\"flat\": true")
                 .items()
                 .anyMatch(node -> !node.is("ro")));
+  }
+
+  /** A job goes on while the guest is paused, and QEMU aborts if it writes after a snapshot. */
+  private void requireNoBlockJob() {
+    Optional<Json> running =
+        qmp.call("query-block-jobs", "")
+            .items()
+            .filter(job -> !job.text("status").equals("concluded"))
+            .findFirst();
+    if (running.isPresent()) {
+      throw VmmConnection.failed(
+          "cannot take a snapshot during its block job %s. Save again when the job has ended, or send QEMU block-job-cancel"
+              .formatted(ApiErrors.quoted(running.get().text("device"))));
+    }
   }
 
   /**
@@ -276,7 +291,7 @@ final class Qemu implements Vmm {
       String why = result.text("error-desc");
       throw why.isEmpty() || why.contains("inactivate")
           ? VmmConnection.failed(
-              "has not completed its snapshot; its log says why. QEMU opens its drives again for a snapshot, so the user that it runs as needs permission for them and their directory (vm prepare --owner UID:GID), and with -daemonize they need absolute paths")
+              "has not completed its snapshot; its log says why. QEMU opens its drives again for a snapshot, so the user that it runs as needs permission for them and their directory (vm prepare --owner UID:GID), and with -daemonize they need absolute paths. No drive may have a writable export")
           : VmmConnection.refused("migrate", why);
     }
   }
