@@ -1,11 +1,15 @@
 package dev.assetmanagerd.server;
 
+import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.common.io.Closer;
 import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.storage.file.Preallocation;
 import dev.assetmanagerd.testsupport.FakeFirecracker;
+import dev.assetmanagerd.testsupport.FakeFirecracker.Mishap;
+import dev.assetmanagerd.testsupport.QemuVersion;
 import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -21,6 +25,9 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Saves share a small file system with the cache, and with a guest that keeps writing. */
 @Tag("slow")
@@ -90,6 +97,95 @@ class ConcurrentSavesTest extends VmFixture {
 
         assertThat(reason(call(agent, "Save", "cramped", ", " + LIVE))).isEqualTo("HOST_FULL");
         assertThat(vmm.requests()).allMatch(request -> request.startsWith("GET"));
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"tmpfs", "xfs"})
+  void changesOfADiskFitOrFailTheSaveBeforeThePause(String kind, @TempDir Path temp)
+      throws Exception {
+    String name = "changed-" + kind;
+    try (ScratchFileSystem disk =
+            kind.equals("xfs")
+                ? ScratchFileSystem.xfs(temp)
+                : ScratchFileSystem.tmpfs(temp, "size=64m");
+        TestAgent agent = servers.agent(disk.directory(), name, node).start()) {
+      image(name);
+      try (FakeFirecracker vmm = boot(agent, name, name, bytes(3, MIB))) {
+        Path drive = vm(agent, name + "/disk");
+        Files.write(drive, bytes(4, 8 * MIB));
+        leaveFree(disk, 10 * MIB);
+        assertThat(reason(call(agent, "Save", name, ", " + LIVE))).isEqualTo("HOST_FULL");
+        assertThat(vmm.requests()).allMatch(request -> request.startsWith("GET"));
+
+        Files.delete(disk.directory().resolve("filler"));
+        save(agent, name, ", " + LIVE);
+        Files.write(drive, bytes(5, PAGE), WRITE);
+        leaveFree(disk, 8 * MIB);
+        save(agent, name, ", " + LIVE);
+      }
+    }
+  }
+
+  @Test
+  void waitingSaveLeavesTheGuestToItsManager() throws Exception {
+    TestAgent agent = agent("waiting", "MAX_CACHE_SIZE=1GiB");
+    agent.close();
+    try (ScratchFileSystem disk = ScratchFileSystem.tmpfsAt(agent.directory, SIZE);
+        agent;
+        ExecutorService callers = Executors.newVirtualThreadPerTaskExecutor()) {
+      agent.start();
+      image("waiting");
+      try (FakeFirecracker first = boot(agent, "waiting", "ahead", bytes(6, 4 * MEMORY_BYTES));
+          FakeFirecracker second = boot(agent, "waiting", "behind", bytes(7, MEMORY_BYTES))) {
+        // Both would fit, but not while the first one's snapshot counts as used and as reserved.
+        leaveFree(disk, 57L * MEMORY_BYTES / 4);
+        first.mishaps = request -> request.startsWith("PUT") ? Mishap.HANG_BEFORE : Mishap.NONE;
+        var ahead = callers.submit(() -> call(agent, "Save", "ahead", ", " + LIVE));
+        await().until(first::isBlocked);
+        var behind = callers.submit(() -> call(agent, "Save", "behind", ", " + LIVE));
+        await().until(() -> second.requests().contains("GET /vm/config"));
+
+        second.setPaused(true);
+        first.unblock();
+
+        ok(ahead.get());
+        ok(behind.get());
+        assertThat(second.isPaused()).isTrue();
+        assertThat(second.requests()).noneMatch(request -> request.startsWith("PATCH"));
+      }
+    }
+  }
+
+  @Test
+  void streamOfQemuTakesOnlyTheSpaceThatItMay(@TempDir Path temp) throws Exception {
+    String qemu = QemuVersion.INSTALLED.program();
+    Path device = Files.write(temp.resolve("device"), new byte[16 * MIB]);
+    try (ScratchFileSystem disk = ScratchFileSystem.tmpfs(temp, "size=64m");
+        TestAgent agent = servers.agent(disk.directory(), "stream", node).start()) {
+      createVm(agent, "stream", "");
+      ok(prepareVm(agent, "stream", "stream", ""));
+      Process vmm =
+          new ProcessBuilder(
+                  "%s -m 4 -nodefaults -display none -qmp unix:api.socket,server=on,wait=off -object memory-backend-file,id=m,size=16M,share=on,mem-path=%s -device ivshmem-plain,memdev=m,master=on"
+                      .formatted(qemu, device)
+                      .split(" "))
+              .directory(vm(agent, "stream").toFile())
+              .start();
+      try {
+        await().until(() -> Files.exists(vm(agent, "stream/api.socket")));
+        save(agent, "stream", ", " + LIVE);
+
+        leaveFree(disk, 6 * MIB);
+        assertThat(call(agent, "Save", "stream", ", " + LIVE).body()).contains("was not paused");
+
+        Files.delete(disk.directory().resolve("filler"));
+        leaveFree(disk, 12 * MIB);
+        Files.write(device, bytes(8, 16 * MIB), WRITE);
+        assertThat(reason(call(agent, "Save", "stream", ", " + LIVE))).isEqualTo("HOST_FULL");
+      } finally {
+        vmm.destroyForcibly().waitFor();
       }
     }
   }

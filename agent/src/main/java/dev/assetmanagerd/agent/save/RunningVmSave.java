@@ -16,6 +16,7 @@ import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.PausedGuest;
 import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Warning;
+import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.VmFileRole;
@@ -100,49 +101,84 @@ final class RunningVmSave {
     }
     Path path = socketPath();
     VmSocket socket;
-    VmmConnection connection;
     try {
       socket = directory.socket(path);
-      connection = new VmmConnection(socket, guests.timeout());
     } catch (IOException e) {
-      throw ErrorReason.VMM_UNREACHABLE.error(
-          quoting("socket: cannot connect to %s in the VM's directory: ", path.toString())
-              + (e instanceof NoSuchFileException ? "it does not exist" : FileText.describe(e))
-              + ". If the VMM has ended, save the disks without a socket");
+      throw unreachable(path, e);
     }
-    try (connection) {
+    Vmm.Guest before;
+    List<SnapshotFile> files;
+    try (VmmConnection connection = connect(socket, path);
+        VmFiles now = directory.newView()) {
       Vmm vmm = Vmm.at(connection);
-      Vmm.Guest guest = reserveSpace(vmm);
-      PausedGuest.Builder note =
-          PausedGuest.newBuilder()
-              .setName(context.vm())
-              .setOwnershipToken(context.run())
-              .setDirectory(context.record().getPath())
-              .setSocket(path.toString())
-              .setSocketIdentity(socket.identity())
-              .setResume(guest.running())
-              .setStateFile(stateName)
-              .setMemoryFile(memoryName);
-      vmm.noteSettings(note);
-      return SaveContext.toTheEnd(
-          () -> saveAndFinish(connection, vmm, guest, socket, note.build()));
+      before = vmm.describe();
+      UnaryResponses.checkAwaited(); // not after the estimate, which can outlast every caller
+      if (context.space().tryReserve(directory, before.memoryBytes(), copiesAll(before))) {
+        return run(connection, vmm, before, socket, path);
+      }
+      files = new VmmFiles(now, context.call()).of(vmm.drives(), before);
+    }
+    // This can take long. Meanwhile the guest's manager may need the socket, or pause the guest.
+    context.space().await(directory, () -> estimate(files));
+    try (VmmConnection connection = connect(socket, path)) {
+      Vmm vmm = Vmm.at(connection);
+      Vmm.Guest guest = vmm.describe();
+      if (guest.memoryBytes() > before.memoryBytes()) {
+        throw ErrorReason.HOST_FULL.error(
+            "socket: the guest's memory has grown while the save waited for disk space; repeat the call");
+      }
+      return run(connection, vmm, guest, socket, path);
     }
   }
 
-  /** Waits for the space that the guest's snapshot needs, and returns the guest as it is then. */
-  private Vmm.Guest reserveSpace(Vmm vmm) throws IOException {
-    Vmm.Guest guest = vmm.describe();
+  private SaveOutcome run(
+      VmmConnection connection, Vmm vmm, Vmm.Guest guest, VmSocket socket, Path path)
+      throws IOException {
+    PausedGuest.Builder note =
+        PausedGuest.newBuilder()
+            .setName(context.vm())
+            .setOwnershipToken(context.run())
+            .setDirectory(context.record().getPath())
+            .setSocket(path.toString())
+            .setSocketIdentity(socket.identity())
+            .setResume(guest.running())
+            .setStateFile(stateName)
+            .setMemoryFile(memoryName);
+    vmm.noteSettings(note);
+    return SaveContext.toTheEnd(() -> saveAndFinish(connection, vmm, guest, socket, note.build()));
+  }
+
+  private VmmConnection connect(VmSocket socket, Path path) {
+    try {
+      return new VmmConnection(socket, guests.timeout());
+    } catch (IOException e) {
+      throw unreachable(path, e);
+    }
+  }
+
+  private static StatusRuntimeException unreachable(Path path, IOException cause) {
+    String why =
+        cause instanceof NoSuchFileException ? "it does not exist" : FileText.describe(cause);
+    return ErrorReason.VMM_UNREACHABLE.error(
+        quoting("socket: cannot connect to %s in the VM's directory: ", path.toString())
+            + why
+            + ". If the VMM has ended, save the disks without a socket");
+  }
+
+  /** Only a memory file can be compared with an earlier one, because a stream's pages move. */
+  private boolean copiesAll(Vmm.Guest guest) {
     KnownSet last = context.record().getLast();
-    boolean copiesAll = VmFileRole.vmmFiles(last.getVariant(), last.getInfo().getNote()).isEmpty();
-    if (!context.space().reserve(directory, guest.memoryBytes(), copiesAll)) {
-      return guest;
+    return !guest.writesMemoryFile()
+        || !VmFileRole.vmmFiles(last.getVariant(), last.getInfo().getNote()).contains(MEMORY);
+  }
+
+  private long estimate(List<SnapshotFile> files) throws IOException {
+    try (VmFiles now = directory.newView()) {
+      Set<String> names = VmDirectoryInventory.read(now, context.record(), files).disks();
+      context.call().request().getOmitList().forEach(names::remove);
+      files.forEach(file -> names.add(file.getName()));
+      return pipeline.estimate(now, context.record(), names);
     }
-    Vmm.Guest now = vmm.describe();
-    if (now.memoryBytes() > guest.memoryBytes()) {
-      throw ErrorReason.HOST_FULL.error(
-          "socket: the guest's memory has grown while the save waited for disk space; repeat the call");
-    }
-    return now;
   }
 
   private Path socketPath() throws IOException {
@@ -307,9 +343,10 @@ final class RunningVmSave {
     boolean diff = files.stream().anyMatch(SnapshotFile::getDiff);
     long timeouts = 1L + Math.clamp(guest.memoryBytes() / BYTES_PER_TIMEOUT, 0, MAX_TIMEOUTS);
     vmm.snapshot(
-        new Vmm.Target(directory.file(stateName), stateName, memoryName, diff),
+        new Vmm.Target(
+            directory.file(stateName), context.space().forSnapshot(), stateName, memoryName, diff),
         guests.timeout().multipliedBy(timeouts));
-    if (!diff) { // a full snapshot may have to replace a diff
+    if (guest.writesMemoryFile() && !diff) { // a full snapshot may have to replace a diff
       context.space().releaseSnapshot();
     }
     failPoints.hit(FailPoint.SAVE_AFTER_SNAPSHOT);

@@ -5,7 +5,6 @@ import dev.assetmanagerd.agent.save.inventory.SaveInput;
 import dev.assetmanagerd.agent.save.journal.SaveReceipt;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.storage.place.VmFiles;
@@ -35,11 +34,10 @@ record SaveContext(
   }
 
   /**
-   * Drops the call if its caller has gone. Otherwise the step runs to its end, so that a save that
-   * takes longer than its caller waits does not start over at each retry.
+   * Runs a step even if the caller goes, so that a save that takes longer than its caller waits
+   * does not start over at each retry.
    */
   static SaveOutcome toTheEnd(VmSave step) throws IOException {
-    UnaryResponses.checkAwaited();
     Context unlimited = Context.current().fork();
     Context before = unlimited.attach();
     try {

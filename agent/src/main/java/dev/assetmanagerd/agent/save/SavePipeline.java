@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.save;
 
+import dev.assetmanagerd.agent.save.capture.CaptureEstimate;
 import dev.assetmanagerd.agent.save.capture.EarlierSaveReader;
 import dev.assetmanagerd.agent.save.capture.SaveCapture;
 import dev.assetmanagerd.agent.save.capture.SourceFacts;
@@ -26,7 +27,9 @@ import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.place.VmFiles;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Semaphore;
 
 /**
@@ -105,6 +108,16 @@ final class SavePipeline {
         discard(files, e);
       }
       throw e;
+    }
+  }
+
+  /** Measures the disk space that {@link #run} would need for some files of a running guest. */
+  long estimate(VmFiles directory, DirectoryRecord record, Set<String> names) throws IOException {
+    Runnable releaseHeap = heap.acquire(directory, List.of());
+    try {
+      return new CaptureEstimate(journal, record).bytesFor(directory, names);
+    } finally {
+      releaseHeap.run();
     }
   }
 

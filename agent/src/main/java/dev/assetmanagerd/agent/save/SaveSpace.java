@@ -23,7 +23,8 @@ import java.util.function.BooleanSupplier;
  * Reserves the disk space of each save before its guest is paused: for the snapshot in the VM's
  * directory, and for the copies and packs in the cache. No VMM tells a snapshot's size beforehand,
  * and even a diff can have every page, so a save waits until the worst case fits. If waiting cannot
- * help, it runs alone with what is required, or fails. Thread-safe; blocks.
+ * help, it runs alone with what is required, or fails. The worst case of large disks rarely fits,
+ * and is rarely needed, so their changes are then measured. Thread-safe; blocks.
  */
 final class SaveSpace {
   private static final Duration POLL = Duration.ofMillis(50);
@@ -34,11 +35,19 @@ final class SaveSpace {
   /** Smaller saves may overtake a waiting one for this long. */
   private static final Duration OVERTAKE_TIME = Duration.ofSeconds(10);
 
-  /** Concurrent saves leave this part of the free space to prepares and fetches. */
-  private static final int HEADROOM_SHARE = 4;
+  /**
+   * Concurrent saves leave this part of the free space. A file that is being written counts both as
+   * used and as reserved, so with a smaller part, one save could take what another has reserved.
+   */
+  private static final int HEADROOM_SHARE = 2;
 
-  /** A save rarely stores all of its disks, so it reserves at most this part for them. */
-  private static final int DISKS_SHARE = 4;
+  /** This part of the free space is for the changes to a save's disks that were not measured. */
+  private static final int DISKS_SHARE = 8;
+
+  /** Measures the space that the copies and packs of a VM's disks would need now. */
+  interface DiskChanges {
+    long bytes() throws IOException;
+  }
 
   private final BlobCache cache;
   private final BooleanSupplier isUploading;
@@ -74,16 +83,21 @@ final class SaveSpace {
     private long snapshotBytes;
     private long copyBytes;
     private long requiredCopyBytes;
-    private long diskBytes;
+
+    // For the disks: if all their data is new, as measured, and as reserved.
+    private long maxDiskBytes;
+    private long changedDiskBytes;
+    private long reservedDiskBytes;
+
     private Deadline settled = Deadlines.after(Duration.ZERO);
 
     /**
-     * Waits for the space, as long as the caller does. Returns whether it has waited.
+     * Reserves the worst case without waiting. If it returns false, {@link #await} must follow.
      *
      * @param memoryBytes of the guest; 0 if the agent takes no snapshot
-     * @param copiesAll whether no earlier save has this memory, so that all of it must be copied
+     * @param copiesAll whether no earlier save can spare it a copy of all this memory
      */
-    boolean reserve(VmFiles directory, long memoryBytes, boolean copiesAll) throws IOException {
+    boolean tryReserve(VmFiles directory, long memoryBytes, boolean copiesAll) throws IOException {
       DiskSpace own = directory.disk();
       if (memoryBytes > own.totalBytes()) {
         throw tooFull("the VM's directory", memoryBytes, own);
@@ -94,8 +108,32 @@ final class SaveSpace {
       // On one file system, the pack takes the place of the snapshot.
       copyBytes = isOnOneDisk() ? snapshotBytes : 2 * snapshotBytes;
       requiredCopyBytes = copiesAll ? copyBytes : 0;
-      diskBytes = 2 * directory.writableBytes();
+      maxDiskBytes = worstCaseOfDisks(directory);
       enqueue(this);
+      return tryAdmit(this) && reservedDiskBytes >= maxDiskBytes;
+    }
+
+    /**
+     * Waits for the space, as long as the caller does. Only admitted saves measure their disks, so
+     * that few do so at once. Their guests keep writing, so they measure again after each wait.
+     */
+    void await(VmFiles directory, DiskChanges changes) throws IOException {
+      var _ = awaitAdmission();
+      do {
+        maxDiskBytes = worstCaseOfDisks(directory);
+        if (maxDiskBytes <= reservedDiskBytes) {
+          return;
+        }
+        changedDiskBytes = changes.bytes();
+        if (changedDiskBytes <= reservedDiskBytes) {
+          return;
+        }
+        requeue(this);
+      } while (awaitAdmission());
+    }
+
+    /** Returns whether it has waited. */
+    private boolean awaitAdmission() throws IOException {
       if (tryAdmit(this)) {
         return false;
       }
@@ -110,7 +148,12 @@ final class SaveSpace {
       return true;
     }
 
-    /** Call it when a full snapshot is written, because the file system counts it from then on. */
+    /** The reservation from which the agent writes a snapshot that it receives as a stream. */
+    DiskSpace forSnapshot() {
+      return inDirectory;
+    }
+
+    /** Call it when a VMM has written a full snapshot, which the file system then counts. */
     void releaseSnapshot() {
       inDirectory.add(-snapshotBytes);
     }
@@ -124,22 +167,25 @@ final class SaveSpace {
       return copies + (isOnOneDisk() ? snapshotBytes : 0);
     }
 
-    private boolean tryReserve(long copies, boolean leavesHeadroom) {
-      if (tryResize(inCache, onCacheDisk(copies), leavesHeadroom)
+    private boolean tryHold(long copies, long disks, boolean leavesHeadroom) {
+      if (tryResize(inCache, onCacheDisk(copies + disks), leavesHeadroom)
           && (isOnOneDisk() || tryResize(inDirectory, snapshotBytes, leavesHeadroom))) {
+        reservedDiskBytes = disks;
         return true;
       }
       inCache.close();
       return false;
     }
 
+    private long requiredOnCacheDisk() {
+      return onCacheDisk(requiredCopyBytes + changedDiskBytes);
+    }
+
     private StatusRuntimeException refusal() {
-      return !isOnOneDisk() && inDirectory.fits(snapshotBytes)
-          ? tooFull("the cache", requiredCopyBytes, inCache)
-          : tooFull(
-              "the VM's directory",
-              isOnOneDisk() ? onCacheDisk(requiredCopyBytes) : snapshotBytes,
-              inDirectory);
+      return isOnOneDisk() || inDirectory.fits(snapshotBytes)
+          ? tooFull(
+              isOnOneDisk() ? "the VM's directory" : "the cache", requiredOnCacheDisk(), inCache)
+          : tooFull("the VM's directory", snapshotBytes, inDirectory);
     }
 
     @Override
@@ -151,6 +197,12 @@ final class SaveSpace {
     }
   }
 
+  /** A copy and a pack of all data, and a little for the pack's records and the page tables. */
+  private static long worstCaseOfDisks(VmFiles directory) throws IOException {
+    long bytes = directory.writableBytes();
+    return 2 * bytes + bytes / 16;
+  }
+
   private static boolean tryResize(DiskSpace disk, long bytes, boolean leavesHeadroom) {
     long headroom =
         leavesHeadroom && bytes > 0 ? Math.max(0, disk.freeBytes()) / HEADROOM_SHARE : 0;
@@ -159,7 +211,7 @@ final class SaveSpace {
 
   private static StatusRuntimeException tooFull(String place, long bytes, DiskSpace disk) {
     return ErrorReason.HOST_FULL.error(
-        "socket: saving the guest's memory can take %d MiB on the file system of %s, which has only %d MiB to spare; the guest was not paused"
+        "socket: saving the guest's memory and the changes to its disks can take %d MiB on the file system of %s, which has only %d MiB to spare; the guest was not paused"
             .formatted(
                 Math.ceilDiv(bytes, 1 << 20), place, Math.max(0, disk.availableBytes()) >> 20));
   }
@@ -168,12 +220,23 @@ final class SaveSpace {
     waiting.add(save);
   }
 
+  /** Returns all space of a save that needs more, or two of them could wait for each other. */
+  private synchronized void requeue(Share save) {
+    save.inDirectory.close();
+    save.inCache.close();
+    admitted.remove(save);
+    waiting.addFirst(save);
+  }
+
   private synchronized void remove(Share save) {
     waiting.remove(save);
     admitted.remove(save);
   }
 
   private synchronized boolean tryAdmit(Share save) {
+    if (admitted.contains(save)) {
+      return true;
+    }
     if (!tryReserve(save)) {
       return false;
     }
@@ -189,23 +252,27 @@ final class SaveSpace {
     if (first.overdue.isExpired() && !first.equals(save)) {
       return mustWait(save);
     }
-    long disks = Math.min(save.diskBytes, save.inCache.freeBytes() / DISKS_SHARE);
-    if (save.tryReserve(save.copyBytes + disks, /* leavesHeadroom= */ !admitted.isEmpty())) {
+    long changes = save.changedDiskBytes;
+    long slack = Math.clamp(save.maxDiskBytes - changes, 0, save.inCache.freeBytes() / DISKS_SHARE);
+    long worst = Math.max(changes, save.maxDiskBytes);
+    boolean hasOthers = !admitted.isEmpty();
+    if (save.tryHold(save.copyBytes, worst, /* leavesHeadroom= */ true)
+        || save.tryHold(save.copyBytes, changes + slack, /* leavesHeadroom= */ hasOthers)) {
       return true;
     }
-    if (!admitted.isEmpty()) {
+    if (hasOthers) {
       return mustWait(save);
     }
     // First, because an upload that ends meanwhile leaves files that can be evicted.
     boolean uploading = isUploading.getAsBoolean();
-    save.cacheSpace.freeDisk(save.onCacheDisk(save.requiredCopyBytes));
-    if (save.tryReserve(save.copyBytes, /* leavesHeadroom= */ false)) {
+    save.cacheSpace.freeDisk(save.requiredOnCacheDisk());
+    if (save.tryHold(save.copyBytes, changes, /* leavesHeadroom= */ false)) {
       return true;
     }
     if (uploading) {
       return mustWait(save);
     }
-    if (save.tryReserve(save.requiredCopyBytes, /* leavesHeadroom= */ false)) {
+    if (save.tryHold(save.requiredCopyBytes, changes, /* leavesHeadroom= */ false)) {
       return true;
     }
     if (save.settled.isExpired()) {

@@ -19,6 +19,7 @@ import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.VmFileRole;
@@ -55,8 +56,10 @@ record StoppedVmSave(
             file.getName());
       }
     }
-    var _ =
-        context.space().reserve(context.directory(), /* memoryBytes= */ 0, /* copiesAll= */ false);
+    SaveSpace.Share space = context.space();
+    if (!space.tryReserve(context.directory(), /* memoryBytes= */ 0, /* copiesAll= */ false)) {
+      space.await(context.directory(), () -> 0); // a late failure pauses no guest
+    }
     SaveInput input = context.read(request.getFilesList());
     SavePlan plan = pipeline.validate(context.directory(), input);
     if (request.getRelease() || !request.getAssumeConsistent()) {
@@ -67,17 +70,19 @@ record StoppedVmSave(
     }
     Optional<SaveOutcome> unchanged =
         input.vmmFiles().isEmpty() ? keepPausedHead(input, plan) : Optional.empty();
-    return unchanged.isPresent()
-        ? unchanged.get()
-        : SaveContext.toTheEnd(() ->
-            SaveOutcome.of(
-                pipeline.run(
-                    context.directory(),
-                    plan,
-                    SourceFacts.NONE,
-                    context.receipt(),
-                    context.space().inCache,
-                    () -> {})));
+    if (unchanged.isPresent()) {
+      return unchanged.get();
+    }
+    UnaryResponses.checkAwaited();
+    return SaveContext.toTheEnd(() ->
+        SaveOutcome.of(
+            pipeline.run(
+                context.directory(),
+                plan,
+                SourceFacts.NONE,
+                context.receipt(),
+                space.inCache,
+                () -> {})));
   }
 
   private void requireStopped(SaveInput input) throws IOException {

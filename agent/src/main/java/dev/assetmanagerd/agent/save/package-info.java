@@ -7,8 +7,9 @@
  * <p>{@code RunningVmSave} takes each snapshot in these steps:
  *
  * <ol>
- *   <li>It asks the VMM for its state and drives, waits for disk space ({@code SaveSpace}), creates
- *       the snapshot's files, and validates the save while the guest still runs.
+ *   <li>It asks the VMM for its state and drives, waits for disk space ({@code SaveSpace}, {@code
+ *       CaptureEstimate}), creates the snapshot's files, and validates the save while the guest
+ *       still runs.
  *   <li>It notes that it is pausing the guest ({@code PausedGuests}), pauses it, and requests the
  *       snapshot.
  *   <li>It copies the changes, and confirms that the guest is still paused. A full snapshot is

@@ -39,10 +39,19 @@ public final class Pipe implements AutoCloseable {
     }
   }
 
-  /** Appends the bytes that arrive within a time to a file. Returns false at the stream's end. */
-  public boolean moveTo(LibC.Descriptor file, Duration wait) throws IOException {
-    return !readEnd.awaitReadable(wait)
-        || LibC.SPLICE.call(readEnd, 0, file, 0, CAPACITY, SPLICE_F_NONBLOCK) > 0;
+  /**
+   * Appends the bytes that arrive within a time to a file. Returns their number, or -1 at the
+   * stream's end.
+   *
+   * @param maxBytes counts as at least 1, because only a move can find the end
+   */
+  public long moveTo(LibC.Descriptor file, long maxBytes, Duration wait) throws IOException {
+    if (!readEnd.awaitReadable(wait)) {
+      return 0;
+    }
+    long bytes =
+        LibC.SPLICE.call(readEnd, 0, file, 0, Math.clamp(maxBytes, 1, CAPACITY), SPLICE_F_NONBLOCK);
+    return bytes > 0 ? bytes : -1;
   }
 
   @Override

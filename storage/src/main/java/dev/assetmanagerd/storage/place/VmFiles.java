@@ -81,6 +81,11 @@ public final class VmFiles implements AutoCloseable {
     }
   }
 
+  /** Returns the same directory without the files that this has opened. Close it before this. */
+  public VmFiles newView() {
+    return new VmFiles(directory, staged);
+  }
+
   /**
    * Limits the data ranges further.
    *

@@ -117,8 +117,9 @@ final class SystemCallFilterTest {
           var target = LibC.open(Files.createFile(file), LibC.O_WRONLY)) {
         Files.writeString(Path.of("/proc/self/fd/" + pipe.writeEnd().number()), "stream");
         pipe.closeWriteEnd();
-        assertThat(pipe.moveTo(target, Duration.ofMinutes(1))).isTrue();
-        assertThat(pipe.moveTo(target, Duration.ofMinutes(1))).isFalse();
+        assertThat(pipe.moveTo(target, 4, Duration.ofMinutes(1))).isEqualTo(4);
+        assertThat(pipe.moveTo(target, 4, Duration.ofMinutes(1))).isEqualTo(2);
+        assertThat(pipe.moveTo(target, 4, Duration.ofMinutes(1))).isEqualTo(-1);
       }
       assertThat(file).hasContent("stream");
     }

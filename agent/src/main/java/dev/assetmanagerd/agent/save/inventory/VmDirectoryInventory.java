@@ -92,7 +92,7 @@ public record VmDirectoryInventory(
    * The disks that a save includes without being told: the recorded ones, and those that the caller
    * has added.
    */
-  Set<String> disks() {
+  public Set<String> disks() {
     Set<String> names = recordedDisks();
     // Whoever links a disk may keep it outside on purpose, and link it again at the next start.
     unrecorded()

@@ -2,7 +2,9 @@ package dev.assetmanagerd.agent.save.vmm;
 
 import dev.assetmanagerd.agent.v1.PausedGuest;
 import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.file.Pipe;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -305,7 +307,7 @@ final class Qemu implements Vmm {
       // This ends the stream if QEMU has refused. Otherwise it fails, and changes nothing.
       var _ = qmp.send("closefd", PIPE_NAME, null);
       long start = System.nanoTime();
-      while (pipe.moveTo(target.state().descriptor(), VmmConnection.SLICE)) {
+      while (moveSome(pipe, target)) {
         VmmConnection.requireTime(start, timeout);
       }
       var _ = qmp.await(migration);
@@ -313,6 +315,22 @@ final class Qemu implements Vmm {
       throw VmmConnection.failed(
           "has sent a snapshot that cannot be written to the VM's directory: " + e.getMessage());
     }
+  }
+
+  /**
+   * Returns false at the stream's end. The stream can exceed its reservation, because it also has
+   * the memory of devices.
+   */
+  private static boolean moveSome(Pipe pipe, Target target) throws IOException {
+    DiskSpace space = target.space();
+    long available = space.availableBytes();
+    long bytes = pipe.moveTo(target.state().descriptor(), available, VmmConnection.SLICE);
+    if (bytes > Math.max(0, available)) {
+      throw ErrorReason.HOST_FULL.error(
+          "socket: the file system of the VM's directory has no space for the rest of QEMU's snapshot, which includes the memory of devices");
+    }
+    space.add(-Math.max(0, bytes));
+    return bytes >= 0;
   }
 
   private void setBandwidth(long bytesPerSecond) {

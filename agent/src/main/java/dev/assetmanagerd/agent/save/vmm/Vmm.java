@@ -1,6 +1,7 @@
 package dev.assetmanagerd.agent.save.vmm;
 
 import dev.assetmanagerd.agent.v1.PausedGuest;
+import dev.assetmanagerd.base.DiskSpace;
 import dev.assetmanagerd.storage.place.VmFile;
 import java.io.IOException;
 import java.time.Duration;
@@ -43,8 +44,12 @@ public sealed interface Vmm permits Firecracker, Qemu {
     READ_ONLY
   }
 
-  /** The empty files for a snapshot, with their names in the VM's directory. */
-  record Target(VmFile state, String stateName, String memoryName, boolean diff) {}
+  /**
+   * The empty files for a snapshot, with their names in the VM's directory.
+   *
+   * @param space for what the agent writes into them itself
+   */
+  record Target(VmFile state, DiskSpace space, String stateName, String memoryName, boolean diff) {}
 
   /** Finds out which VMM listens. */
   static Vmm at(VmmConnection connection) {
