@@ -141,6 +141,7 @@ public final class HostAgent {
             settings.directory().resolve(PreparedDirectories.FILE_NAME),
             Optional.empty(),
             settings.prepareRoots(),
+            with.closed(PreparedDirectories.newIoRunner()),
             with.closed(with.scheduler().thread("prepared-directories")));
     vms.preparation.recordIn(prepared);
     AgentReportBuilder status =

@@ -64,8 +64,22 @@ public final class ScratchFileSystem implements AutoCloseable {
 
   /** A file system in memory, mounted at an existing directory. */
   public static ScratchFileSystem tmpfsAt(Path directory, String options) {
+    return at(directory, "tmpfs", options, "none");
+  }
+
+  /** Like {@link #tmpfsAt}, without extended attributes. */
+  public static ScratchFileSystem ramfsAt(Path directory) {
+    return at(directory, "ramfs", "defaults", "none");
+  }
+
+  /** Shows one existing directory at another. */
+  public static ScratchFileSystem bind(Path source, Path directory) {
+    return at(directory, "none", "bind", source.toString());
+  }
+
+  private static ScratchFileSystem at(Path directory, String type, String options, String source) {
     ScratchFileSystem made = new ScratchFileSystem(directory, directory);
-    made.mounted = run("mount", "-t", "tmpfs", "-o", options, "none", directory.toString());
+    made.mounted = run("mount", "-t", type, "-o", options, source, directory.toString());
     assumeTrue(made.mounted, "needs root");
     return made;
   }

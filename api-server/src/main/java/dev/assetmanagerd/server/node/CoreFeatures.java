@@ -143,6 +143,7 @@ record CoreFeatures(
             Optional.of(
                 config.get(StorageOptions.CACHE_DIR).resolve(PreparedDirectories.FILE_NAME)),
             config.get(PrepareOptions.PREPARE_ROOTS),
+            node.closeAtStop(PreparedDirectories.newIoRunner()),
             node.jobThread("prepared-directories"));
     assets.preparation().recordIn(prepared);
     var directories = DirectoryRecorder.start(node, config.get(GcOptions.GC_MAX_AGE), prepared);

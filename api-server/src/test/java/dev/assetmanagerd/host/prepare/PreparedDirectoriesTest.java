@@ -1,27 +1,32 @@
 package dev.assetmanagerd.host.prepare;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.host.prepare.PreparedDirectories.Inventory;
+import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
 import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Clock;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class PreparedDirectoriesTest {
@@ -31,6 +36,14 @@ class PreparedDirectoriesTest {
   private final Scheduler scheduler = new Scheduler(Clock.systemUTC(), () -> 0);
 
   @AutoClose private @Nullable JobThread thread;
+
+  /** Added to the time of the runner, which makes a running step one that hangs. */
+  private final AtomicLong skippedNanos = new AtomicLong();
+
+  @AutoClose
+  private final TimeLimitedIoRunner io =
+      new TimeLimitedIoRunner(
+          "roots", 1, Duration.ofMinutes(1), () -> System.nanoTime() + skippedNanos.get());
 
   private PreparedDirectories start() {
     if (thread != null) {
@@ -43,6 +56,7 @@ class PreparedDirectoriesTest {
             root.resolve("list"),
             Optional.of(root.resolve("former")),
             List.of(root.resolve("jails")),
+            io,
             thread);
     scheduler.awaitIdle();
     return directories;
@@ -214,6 +228,29 @@ class PreparedDirectoriesTest {
   }
 
   @Test
+  void listThatHasLostItsLocationsStillEndsADirectoryBesideAnother() throws IOException {
+    Path kept = Files.createDirectory(root.resolve("kept"));
+    String lines = "#list id\nkept\tdisk\t%s\nold\tdisk\t%s/gone\n".formatted(kept, root);
+    Files.writeString(root.resolve("list"), lines);
+
+    assertThat(inventory(start()).ended()).containsExactly("old");
+  }
+
+  @Test
+  void lineThatIsCutOffKeepsNoParentOfItsDirectory() throws IOException {
+    Files.writeString(root.resolve("list"), "image\tdisk\t" + root);
+
+    assertThat(check(start())).contains(List.of());
+  }
+
+  @Test
+  void outdatedListIsNoticedWithoutExtendedAttributes() throws IOException {
+    try (var _ = ScratchFileSystem.ramfsAt(Files.createDirectory(root.resolve("jails")))) {
+      outdatedListEndsNothingUnderItsId(false);
+    }
+  }
+
+  @Test
   void listOfTheLastReleaseIsMovedAndKeepsItsRowsInTheCluster() throws IOException {
     Path former =
         Files.writeString(
@@ -295,18 +332,62 @@ class PreparedDirectoriesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"jails, 0", "jails/vm, 1"})
-  void removedMountPointEndsADirectoryOnlyBelowARoot(String mountPoint, int ended)
-      throws IOException {
+  @ValueSource(strings = {"jails", "jails/pool"})
+  void removedMountPointEndsNoDirectory(String mountPoint) throws IOException {
     Path point = Files.createDirectories(root.resolve(mountPoint));
     PreparedDirectories directories = start();
     try (var _ = ScratchFileSystem.tmpfsAt(point, "size=1m")) {
       directories.add(
-          Files.createDirectories(root.resolve("jails/vm/root")), Map.of("disk", "image"));
+          Files.createDirectories(root.resolve("jails/pool/vm")), Map.of("disk", "image"));
       assertThat(check(directories)).contains(List.of("image"));
     }
     Files.delete(point);
 
-    assertThat(inventory(directories).ended()).hasSize(ended);
+    assertThat(inventory(directories).ended()).isEmpty();
+  }
+
+  @Test
+  void missingBindMountEndsNoDirectoryAndThatOfASandboxChangesNothing() throws IOException {
+    Path jails = Files.createDirectory(root.resolve("jails"));
+    Path data = Files.createDirectory(root.resolve("data"));
+    PreparedDirectories directories = start();
+    directories.add(Files.createDirectory(jails.resolve("plain")), Map.of("disk", "plain"));
+    assertThat(check(directories)).contains(List.of("plain"));
+    try (var _ = ScratchFileSystem.bind(data, jails)) {
+      directories.add(Files.createDirectory(jails.resolve("bound")), Map.of("disk", "bound"));
+      assertThat(check(directories)).contains(List.of("bound"));
+    }
+    assertThat(check(directories)).contains(List.of("plain"));
+    assertThat(inventory(directories).ended()).isEmpty();
+
+    try (var _ = ScratchFileSystem.bind(jails, jails)) {
+      Files.delete(jails.resolve("plain"));
+      assertThat(inventory(directories).ended()).containsExactly("plain");
+    }
+  }
+
+  @Test
+  void whileAMountHangsNewDirectoriesCountAndNoneEnds() throws Exception {
+    Path first = Files.createDirectories(root.resolve("jails/first"));
+    PreparedDirectories directories = start();
+    directories.add(first, Map.of("disk", "first"));
+    assertThat(check(directories)).contains(List.of("first"));
+    var begun = new CompletableFuture<Boolean>();
+    var answer = new CompletableFuture<Boolean>();
+    FutureTask<Boolean> step =
+        new FutureTask<>(() -> io.run("hang", () -> begun.complete(true) && answer.join()));
+    Thread.startVirtualThread(step);
+    begun.join();
+    skippedNanos.set(Duration.ofHours(1).toNanos());
+
+    Files.delete(first);
+    directories.add(Files.createDirectory(root.resolve("jails/next")), Map.of("disk", "next"));
+    assertThat(check(directories)).contains(List.of("first", "next"));
+    directories = start();
+    assertThat(check(directories)).contains(List.of("first", "next"));
+
+    answer.complete(true);
+    await().until(() -> io.running() == 0);
+    assertThat(inventory(directories).ended()).containsExactly("first");
   }
 }

@@ -10,13 +10,20 @@ import java.util.Set;
  * @param id of the mount
  * @param device device number, {@code major:minor}. Files on the mount have the same one, except on
  *     file systems that have several, like btrfs
+ * @param root the directory of the file system that is mounted; "/" unless it is a bind mount
  * @param mountPoint without symbolic links
  * @param type of the file system, like {@code ext4} or {@code nfs4}
  * @param source what is mounted, like {@code server:/export}
  * @param options of the mount and of the file system
  */
 public record Mount(
-    long id, String device, Path mountPoint, String type, String source, List<String> options) {
+    long id,
+    String device,
+    String root,
+    Path mountPoint,
+    String type,
+    String source,
+    List<String> options) {
   private static final Set<String> NFS_TYPES = Set.of("nfs", "nfs4");
 
   public Mount {

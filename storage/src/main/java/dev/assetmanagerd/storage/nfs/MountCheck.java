@@ -84,7 +84,7 @@ public final class MountCheck {
   }
 
   /** Returns a file's device number as {@code major:minor}, the format of the mount table. */
-  private static String device(Path real) throws IOException {
+  static String device(Path real) throws IOException {
     long packed = ((Number) Files.getAttribute(real, "unix:dev")).longValue();
     return device(packed);
   }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.nfs;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -14,7 +15,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The mounts that this process sees, in the order in which they were made. */
-final class MountTable {
+public final class MountTable {
   /** The kernel's mount table, which can be read even if a file server hangs. */
   private static final Path SOURCE = Path.of("/proc/self/mountinfo");
 
@@ -32,6 +33,11 @@ final class MountTable {
   static MountTable read() throws IOException {
     // One character per byte: names may have any bytes, and everything else is ASCII.
     return parse(Files.readAllLines(SOURCE, StandardCharsets.ISO_8859_1));
+  }
+
+  /** Has no mounts on a system without such a table. */
+  public static MountTable readIfPresent() throws IOException {
+    return Files.notExists(SOURCE) ? new MountTable(List.of()) : read();
   }
 
   /**
@@ -61,6 +67,7 @@ final class MountTable {
     return new Mount(
         id(fields.getFirst(), line),
         fields.get(2),
+        unescaped(fields.get(3)),
         Path.of(unescaped(fields.get(4))),
         fields.get(end + 1),
         unescaped(fields.get(end + 2)),
@@ -109,6 +116,31 @@ final class MountTable {
         .filter(mount -> mount.device().equals(device))
         .findFirst()
         .or(() -> innermostFirst.stream().findFirst());
+  }
+
+  /**
+   * Says on which file system a path is, and where in it. The path need not exist. The answer
+   * changes if a mount or a link on the way is missing or new, but not if a sandbox binds a
+   * directory to itself. It has no device number, because a reboot changes those.
+   */
+  public String locate(Path path) throws IOException {
+    for (Path existing = path; existing != null; existing = existing.getParent()) {
+      try {
+        Path real = existing.toRealPath();
+        Path whole = real.resolve(existing.relativize(path));
+        return of(real, MountCheck.device(real))
+            .map(mount ->
+                String.join(
+                    " ",
+                    mount.type(),
+                    mount.source(),
+                    Path.of(mount.root()).resolve(mount.mountPoint().relativize(whole)).toString()))
+            .orElse(whole.toString());
+      } catch (FileSystemException _) {
+        // It is missing, or has just been removed.
+      }
+    }
+    return path.toString();
   }
 
   /** Returns the mounts below a directory. */

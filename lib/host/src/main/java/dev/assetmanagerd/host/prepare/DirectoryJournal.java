@@ -35,7 +35,8 @@ record DirectoryJournal(List<Entry> entries, Optional<String> listId) {
   /** An asset was placed under a file name, in place of any earlier one. */
   record Placed(String directory, String name, String assetId) implements Entry {}
 
-  record Mounted(String directory, MountPoints mounts) implements Entry {}
+  /** Where the directory was last seen; see {@link DirectoryProbe#locations}. */
+  record Located(String directory, long location) implements Entry {}
 
   /** The host has seen the directory go. */
   record Missing(String directory) implements Entry {}
@@ -63,7 +64,7 @@ record DirectoryJournal(List<Entry> entries, Optional<String> listId) {
     return switch (entry) {
       case ListId(var id) -> "#list " + id;
       case Placed(var directory, var name, var assetId) -> assetId + "\t" + name + "\t" + directory;
-      case Mounted(var directory, var mounts) -> "#mounts " + mounts.depths() + " " + directory;
+      case Located(var directory, var location) -> "#location " + location + " " + directory;
       case Missing(var directory) -> "\tmissing\t" + directory;
       case Forgotten(var directory) -> "\tforgotten\t" + directory;
       case Ended(var assetId) -> "#ended " + assetId;
@@ -75,8 +76,10 @@ record DirectoryJournal(List<Entry> entries, Optional<String> listId) {
     String text = Files.notExists(file) ? "" : new String(Files.readAllBytes(file), UTF_8);
     List<Entry> entries = new ArrayList<>();
     StringBuilder unsummed = new StringBuilder();
-    boolean intact = true;
-    for (String line : Splitter.on('\n').omitEmptyStrings().split(text)) {
+    // An incomplete line may name a parent of its directory, which would never go.
+    String complete = text.substring(0, text.lastIndexOf('\n') + 1);
+    boolean intact = complete.length() == text.length();
+    for (String line : Splitter.on('\n').omitEmptyStrings().split(complete)) {
       if (line.startsWith(SUM)) {
         intact &= line.equals(sum(unsummed));
         unsummed.setLength(0);
@@ -117,7 +120,7 @@ record DirectoryJournal(List<Entry> entries, Optional<String> listId) {
     String name = fields.get(1);
     if (isNote) {
       return Optional.ofNullable(Longs.tryParse(name))
-          .map(depths -> new Mounted(last, new MountPoints(depths)));
+          .map(location -> new Located(last, location));
     }
     return Optional.of(
         !first.isEmpty()

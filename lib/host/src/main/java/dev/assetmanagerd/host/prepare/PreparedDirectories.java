@@ -13,26 +13,31 @@ import dev.assetmanagerd.host.prepare.DirectoryJournal.Ended;
 import dev.assetmanagerd.host.prepare.DirectoryJournal.Entry;
 import dev.assetmanagerd.host.prepare.DirectoryJournal.Forgotten;
 import dev.assetmanagerd.host.prepare.DirectoryJournal.ListId;
+import dev.assetmanagerd.host.prepare.DirectoryJournal.Located;
 import dev.assetmanagerd.host.prepare.DirectoryJournal.Missing;
-import dev.assetmanagerd.host.prepare.DirectoryJournal.Mounted;
 import dev.assetmanagerd.host.prepare.DirectoryJournal.Placed;
+import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
+import dev.assetmanagerd.storage.file.IoRunner;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,10 +46,11 @@ import org.slf4j.LoggerFactory;
  * Knows from which assets the directories of this host were prepared. metald never renews its
  * leases, so only the directory shows that a VM still needs its image.
  *
- * <p>A directory counts until this host has seen it go. So the host says which assets it has, and
- * which it has ended, and the cluster keeps whatever is neither: the assets of a directory that is
- * not mounted. A list that was lost, is damaged, or is {@linkplain RootCounters outdated} continues
- * under a new id, because it cannot tell when the last directory of an asset goes.
+ * <p>A directory counts until this host has seen it go: until it is absent from the very place of
+ * the file system where it was last seen. So the host says which assets it has, and which it has
+ * ended, and the cluster keeps whatever is neither: the assets of a directory that is not mounted.
+ * A list that was lost, is damaged, or is {@linkplain RootCounters outdated} continues under a new
+ * id, because it cannot tell when the last directory of an asset goes.
  *
  * <p>A later prepare that replaces a file in a directory also replaces its asset, and one that
  * finds the directory empty replaces all. A directory that the host may not read counts as
@@ -52,13 +58,14 @@ import org.slf4j.LoggerFactory;
  * went missing, and notices within a minute if one returns. The saves of a VM are not reported,
  * because they follow that VM's own settings.
  *
- * <p>All I/O happens on a thread of its own, so a slow disk delays no VM. Thread-safe.
+ * <p>All I/O happens on a thread of its own, so a slow disk delays no VM. While a mount hangs, new
+ * directories are still recorded, and none ends. Thread-safe.
  */
 public final class PreparedDirectories {
   /** The most assets that one host can keep in this way. */
   public static final int ASSETS_MAX = 10_000;
 
-  /** Beyond this many missing directories, or ended assets, the oldest is forgotten. */
+  /** Beyond this many missing or unmounted directories, or ended assets, the oldest is dropped. */
   static final int MISSING_MAX = 20_000;
 
   /** The journal's name, in an agent's AGENT_DIR or a node's DATA_DIR. */
@@ -66,6 +73,8 @@ public final class PreparedDirectories {
 
   private static final Logger log = LoggerFactory.getLogger(PreparedDirectories.class);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
+
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
 
   /** Longer, because there are many missing directories, and few come back. */
   private static final Duration SEARCH_INTERVAL = Duration.ofMinutes(1);
@@ -80,7 +89,7 @@ public final class PreparedDirectories {
 
   private final Path file;
   private final Optional<Path> formerFile;
-  private final List<Path> roots;
+  private final DirectoryProbe probe;
   private final RootCounters counters;
   private final JobThread thread;
   private volatile Runnable onChange = () -> {};
@@ -89,9 +98,12 @@ public final class PreparedDirectories {
   private final Interner<Map<String, String>> contents = Interners.newWeakInterner();
 
   /** The ids of the assets by their file names, for each directory. Only the thread uses these. */
-  private final Map<String, Map<String, String>> directories = new HashMap<>();
+  private final Map<String, Map<String, String>> directories = new LinkedHashMap<>();
 
-  private final Map<String, MountPoints> mounts = new HashMap<>();
+  private final Map<String, Long> locations = new HashMap<>();
+
+  /** Some of the directories: they are absent, but their paths lead elsewhere than they did. */
+  private final SequencedSet<String> unmounted = new LinkedHashSet<>();
 
   /** Some of the directories, in the order in which they went missing. */
   private final SequencedSet<String> missing = new LinkedHashSet<>();
@@ -106,6 +118,7 @@ public final class PreparedDirectories {
   private boolean needsSync;
   private boolean needsRewrite;
   private boolean failing;
+  private boolean warnedOfCounter;
   private volatile Optional<Inventory> inventory = Optional.empty();
 
   /**
@@ -113,16 +126,22 @@ public final class PreparedDirectories {
    *
    * @param formerFile where an earlier version kept the list; it is moved
    * @param roots the host's PREPARE_ROOTS
+   * @param io from {@link #newIoRunner}; close it after the thread
    */
   public PreparedDirectories(
-      Path file, Optional<Path> formerFile, List<Path> roots, JobThread thread) {
+      Path file, Optional<Path> formerFile, List<Path> roots, IoRunner io, JobThread thread) {
     this.file = file;
     this.formerFile = formerFile.filter(former -> !former.equals(file));
-    this.roots = roots;
+    this.probe = new DirectoryProbe(io);
     this.counters = new RootCounters(file, roots);
     this.thread = thread;
     thread.start("prepared-directories", JobSchedule.every(CHECK_INTERVAL), _ -> check());
     thread.every("missing-directories", SEARCH_INTERVAL, this::findReturned);
+  }
+
+  /** It has one thread, so after a step that hangs, the others fail at once. */
+  public static TimeLimitedIoRunner newIoRunner() {
+    return new TimeLimitedIoRunner("PREPARE_ROOTS", 1, PROBE_TIMEOUT, System::nanoTime);
   }
 
   /** Empty until the first check. */
@@ -158,15 +177,19 @@ public final class PreparedDirectories {
         if (missing.contains(path)) {
           // This may be the earlier directory, or a new one at its path.
           Map<String, String> still =
-              Map.copyOf(Maps.filterKeys(assetsOf(path), name -> mayExist(path + "/" + name)));
+              Map.copyOf(
+                  Maps.filterKeys(
+                      assetsOf(path), name -> probe.absent(List.of(path + "/" + name)).isEmpty()));
           record(Stream.concat(Stream.of(new Forgotten(path)), placed(path, still)));
         }
         renameIfOutdated();
         record(
             Streams.<Entry>concat(
-                placed(path, assets), changedMounts(path), Stream.of(new Counted(prepares + 1))));
+                placed(path, assets),
+                changedLocations(List.of(path)).stream(),
+                Stream.of(new Counted(prepares + 1))));
         if (loaded) {
-          counters.put(listId, directory, prepares);
+          putCounter(directory, listId, prepares);
         }
       });
     }
@@ -184,9 +207,21 @@ public final class PreparedDirectories {
     });
   }
 
+  private void putCounter(Path directory, String id, long count) {
+    if (!probe.run(() -> counters.put(id, directory, count)).orElse(true) && !warnedOfCounter) {
+      warnedOfCounter = true;
+      log.warn(
+          "the PREPARE_ROOTS directory of {} is not writable, so this host would not notice if {} were restored from a backup",
+          directory,
+          file);
+    }
+  }
+
   /** A root can be mounted at any time, so one check at the start would not do. */
   private void renameIfOutdated() {
-    if (counters.exceed(listId, prepares)) {
+    String id = listId;
+    long count = prepares;
+    if (probe.run(() -> counters.exceed(id, count)).orElse(false)) {
       warnOfGap(file, "outdated");
       listId = UUID.randomUUID().toString();
       needsRewrite = true;
@@ -204,19 +239,22 @@ public final class PreparedDirectories {
     return directories.getOrDefault(directory, Map.of());
   }
 
-  private MountPoints mountsOf(String directory) {
-    return mounts.getOrDefault(directory, MountPoints.NONE);
+  private boolean isUnchanged(Map.Entry<String, Long> location) {
+    return location.getValue().equals(locations.get(location.getKey()));
   }
 
-  private Stream<Entry> changedMounts(String directory) {
-    MountPoints now = MountPoints.of(Path.of(directory));
-    return now.equals(mountsOf(directory)) ? Stream.of() : Stream.of(new Mounted(directory, now));
+  private List<Located> changedLocations(Collection<String> paths) {
+    return probe.locations(paths).entrySet().stream()
+        .filter(now -> !isUnchanged(now))
+        .map(now -> new Located(now.getKey(), now.getValue()))
+        .toList();
   }
 
   private void apply(Entry entry) {
     switch (entry) {
       case Placed(var directory, var name, var assetId) -> {
         missing.remove(directory);
+        unmounted.remove(directory);
         Map<String, String> all = new HashMap<>(assetsOf(directory));
         Optional.ofNullable(all.put(name, assetId)).ifPresent(this::end);
         directories.put(directory, contents.intern(Map.copyOf(all)));
@@ -234,7 +272,7 @@ public final class PreparedDirectories {
         assetsOf(directory).values().forEach(this::end);
         remove(directory);
       }
-      case Mounted(var directory, var points) -> mounts.put(directory, points);
+      case Located(var directory, var location) -> locations.put(directory, location);
       case Ended(var assetId) -> end(assetId);
       case Counted(var count) -> prepares = Math.max(prepares, count);
       case ListId _ -> {}
@@ -243,7 +281,8 @@ public final class PreparedDirectories {
 
   private void remove(String directory) {
     directories.remove(directory);
-    mounts.remove(directory);
+    locations.remove(directory);
+    unmounted.remove(directory);
     missing.remove(directory);
   }
 
@@ -277,19 +316,32 @@ public final class PreparedDirectories {
 
   private void findReturned() {
     record(
-        missing.stream()
-            .filter(directory -> Files.exists(Path.of(directory)))
+        probe.existing(Sets.union(missing, unmounted)).stream()
             .flatMap(directory -> placed(directory, assetsOf(directory))));
-    // An operator may have moved the directories to another file system.
-    record(notMissing().stream().flatMap(this::changedMountsIfExisting));
+    probe.locations(unmounted).entrySet().stream()
+        .filter(this::isUnchanged)
+        .forEach(mounted -> unmounted.remove(mounted.getKey()));
+    // An operator may have moved the directories to another file system. This looks twice, because
+    // one can be unmounted at any moment.
+    record(
+        changedLocations(probe.existing(inUse())).stream()
+            .filter(moved -> !probe.existing(List.of(moved.directory())).isEmpty()));
   }
 
-  /** Looks twice, because a file system can be unmounted at any moment. */
-  private Stream<Entry> changedMountsIfExisting(String directory) {
-    Path path = Path.of(directory);
-    return Files.exists(path)
-        ? changedMounts(directory).filter(_ -> Files.exists(path))
-        : Stream.of();
+  /** Looks twice, because a file system can be mounted at any moment. */
+  private void findMissing() {
+    Map<String, Long> now = probe.locations(probe.absent(inUse()));
+    for (String directory : probe.absent(now.keySet())) {
+      if (Objects.equals(now.get(directory), locations.get(directory))) {
+        record(Stream.of(new Missing(directory)));
+      } else {
+        unmounted.add(directory);
+      }
+    }
+    while (unmounted.size() > MISSING_MAX) {
+      remove(unmounted.getFirst());
+      needsRewrite = true;
+    }
   }
 
   private void check() {
@@ -312,19 +364,8 @@ public final class PreparedDirectories {
   }
 
   private void takeInventory() {
-    Set<String> existing = new TreeSet<>();
-    Set<String> unmounted = new HashSet<>();
-    for (String directory : notMissing()) {
-      if (mayExist(directory)) {
-        existing.addAll(assetsOf(directory).values());
-      } else if (!mountsOf(directory).areUnchanged(Path.of(directory), roots)) {
-        unmounted.addAll(assetsOf(directory).values());
-      } else if (!mayExist(directory)) { // its file system may have just been mounted
-        record(Stream.of(new Missing(directory)));
-      } else {
-        existing.addAll(assetsOf(directory).values());
-      }
-    }
+    findMissing();
+    Set<String> existing = assetIdsOf(inUse());
     if (existing.size() > ASSETS_MAX && needsSync) {
       log.warn(
           "the directories in {} were prepared from {} assets, but only {} of them are kept from garbage collection; delete the directories that no VM needs",
@@ -336,8 +377,8 @@ public final class PreparedDirectories {
     renameIfOutdated();
     List<String> before = inventory.map(Inventory::assetIds).orElse(List.of());
     List<String> now = existing.stream().limit(ASSETS_MAX).toList();
-    inventory =
-        Optional.of(new Inventory(listId, now, Sets.difference(ended, unmounted).immutableCopy()));
+    Set<String> gone = Sets.difference(ended, assetIdsOf(unmounted)).immutableCopy();
+    inventory = Optional.of(new Inventory(listId, now, gone));
     if (!now.equals(before)) {
       onChange.run();
     }
@@ -369,7 +410,7 @@ public final class PreparedDirectories {
   private Stream<Entry> state() {
     return Streams.<Entry>concat(
         directories.keySet().stream().flatMap(directory -> placed(directory, assetsOf(directory))),
-        mounts.keySet().stream().map(directory -> new Mounted(directory, mountsOf(directory))),
+        locations.entrySet().stream().map(at -> new Located(at.getKey(), at.getValue())),
         missing.stream().map(Missing::new),
         ended.stream().map(Ended::new),
         Stream.of(new Counted(prepares)));
@@ -392,15 +433,9 @@ public final class PreparedDirectories {
     listId = journal.listId().orElse(listId);
     entries.addAll(state().toList());
     entries.forEach(this::apply);
-    // 0.5.0 recorded no mounts.
-    if (former.isPresent() || entries.stream().noneMatch(ListId.class::isInstance)) {
-      List<Path> existing = notMissing().stream().map(Path::of).filter(Files::exists).toList();
-      for (String directory : notMissing()) {
-        if (!mayExist(directory) && !mounts.containsKey(directory)) {
-          apply(new Mounted(directory, MountPoints.ofMissing(Path.of(directory), existing)));
-        }
-      }
-    }
+    // 0.5.0 recorded no locations, and a damaged list may have lost them.
+    List<String> absent = probe.absent(Sets.difference(inUse(), locations.keySet()));
+    changedLocations(probe.besideExisting(absent, probe.existing(inUse()))).forEach(this::apply);
     loaded = true;
     needsRewrite = true;
     findReturned();
@@ -428,13 +463,15 @@ public final class PreparedDirectories {
     return all;
   }
 
-  /** What cannot be checked counts as existing. */
-  private static boolean mayExist(String path) {
-    return !Files.notExists(Path.of(path));
+  /** The directories that exist, as far as this host knows. */
+  private Set<String> inUse() {
+    return Sets.difference(directories.keySet(), Sets.union(missing, unmounted)).immutableCopy();
   }
 
-  private List<String> notMissing() {
-    return List.copyOf(Sets.difference(directories.keySet(), missing));
+  private Set<String> assetIdsOf(Set<String> paths) {
+    return paths.stream()
+        .flatMap(directory -> assetsOf(directory).values().stream())
+        .collect(Collectors.toCollection(TreeSet::new));
   }
 
   private static Stream<Entry> placed(String directory, Map<String, String> assets) {
