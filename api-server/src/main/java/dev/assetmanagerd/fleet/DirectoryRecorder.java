@@ -8,6 +8,7 @@ import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.v1.PreparedAssets;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
@@ -59,6 +60,10 @@ public final class DirectoryRecorder {
   private static final Duration LIFETIME = Duration.ofDays(90);
 
   private static final Duration RENEWAL = Duration.ofHours(21);
+
+  /** It repeats, because nodes of 0.5.0 write until the last one is upgraded. */
+  private static final JobSchedule ADOPTION =
+      JobSchedule.every(Duration.ofHours(1)).firstAfter(Duration.ofMinutes(1));
 
   /** An id takes about this much heap beside its characters. */
   private static final int BYTES_PER_ID = 64;
@@ -123,7 +128,33 @@ public final class DirectoryRecorder {
             log.debug("the directories of hosts are recorded after their next reports", e);
           }
         });
+    thread.start("former-directories", ADOPTION, _ -> recorder.adoptFormerRows());
     return recorder;
+  }
+
+  /** Gives the rows of 0.5.0 the full lifetime, which a host that is away cannot do itself. */
+  private void adoptFormerRows() {
+    try {
+      registry
+          .readLocal(view -> new DirectoryRows(view.context()).formerKeys())
+          .forEach(this::moveRows);
+    } catch (StatusRuntimeException | RegistryException e) {
+      log.debug("the next run adopts the directories that 0.5.0 has recorded", e);
+    }
+  }
+
+  private void moveRows(String from, String to) {
+    Set<String> ids =
+        registry.readLocal(view -> new DirectoryRows(view.context()).ofHost(from).keySet());
+    for (List<String> part : Iterables.partition(ids, IDS_PER_COMMAND / 2)) {
+      propose(
+          List.of(
+              RecordDirectories.Host.newBuilder().setHost(to).addAllAddedAssetIds(part).build(),
+              RecordDirectories.Host.newBuilder()
+                  .setHost(from)
+                  .addAllRemovedAssetIds(part)
+                  .build()));
+    }
   }
 
   /** Takes the report of an agent, without waiting. */

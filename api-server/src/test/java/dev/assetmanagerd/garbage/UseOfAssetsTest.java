@@ -11,18 +11,22 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.RecordDirectories;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import dev.assetmanagerd.prefetch.v1.RetireHostRequest;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
+import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -93,7 +97,7 @@ class UseOfAssetsTest {
   @ParameterizedTest
   @ValueSource(strings = {"missing", "outdated"})
   void whatAListDoesNotKnowStaysUntilItsHostIsRetired(String damage) throws IOException {
-    Path list = directory.resolve("node-data/prepared");
+    Path list = list();
     cluster.images(Map.of(), "known", "unknown");
     prepare("known", "first");
     report();
@@ -120,6 +124,54 @@ class UseOfAssetsTest {
     report();
     cluster.passDays(8);
     assertThat(cluster.collect()).contains("unknown").hasSize(damage.equals("outdated") ? 1 : 2);
+  }
+
+  @Test
+  void hostThatIsAwayDuringTheUpgradeGetsNinetyDaysAndStillEndsItsDirectories() throws IOException {
+    cluster.images(Map.of(), "away", "ended");
+    Files.writeString(list(), "ended\tdisk\t/gone\n\tmissing\t/gone\n");
+    recordAsLastRelease(host("spiffe://a/b away").addAddedAssetIds("away"));
+    recordAsLastRelease(host(" n1").addAddedAssetIds("ended"));
+    cluster.close();
+    cluster = new CollectedCluster(directory);
+
+    cluster.service.module.scheduler().runNow("former-directories");
+    report();
+    cluster.passDays(90);
+    assertThat(cluster.collect()).containsExactly("ended");
+    cluster.service.module.scheduler().runNow("former-directories");
+    cluster.passDays(1);
+    assertThat(cluster.collect()).containsExactly("away");
+  }
+
+  @Test
+  void nodeThatIsDowngradedWithoutItsListEndsNothing() throws IOException {
+    cluster.images(Map.of(), "image");
+    Files.writeString(list(), "image\tdisk\t" + directory + "\n");
+    recordAsLastRelease(host(" n1").addAddedAssetIds("image"));
+    cluster.close();
+    cluster = new CollectedCluster(directory);
+    report();
+
+    recordAsLastRelease(host(" n1").addRemovedAssetIds("image"));
+    cluster.passDays(90);
+    assertThat(cluster.collect()).isEmpty();
+  }
+
+  private Path list() throws IOException {
+    return Files.createDirectories(directory.resolve("node-data")).resolve("prepared");
+  }
+
+  private static RecordDirectories.Host.Builder host(String key) {
+    return RecordDirectories.Host.newBuilder().setHost(key);
+  }
+
+  private void recordAsLastRelease(RecordDirectories.Host.Builder host) {
+    Command.Builder command = Command.newBuilder();
+    long ttlMillis = Duration.ofDays(8).toMillis();
+    command.getRecordDirectoriesBuilder().addHosts(host).setTtlMillis(ttlMillis);
+    Deadline deadline = Deadline.after(1, TimeUnit.MINUTES);
+    var _ = cluster.service.registry.propose(command.build(), deadline).join();
   }
 
   @Test

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry.table;
 
+import com.google.common.collect.Maps;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.ReadContext;
@@ -7,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 
 /**
  * Which hosts have directories that were prepared from an asset. There is one row for a host's list
@@ -41,9 +43,15 @@ public record DirectoryRows(ReadContext context) {
 
   /**
    * The key of a host's list. It includes the caller, so that no agent can end the rows of another.
+   * It differs from all keys of 0.5.0, so a node that is downgraded ends none of these rows.
    */
   public static String key(String caller, String hostId, String listId) {
-    return caller + " " + hostId + (listId.isEmpty() ? "" : "/" + listId);
+    return caller + " " + hostId + "/" + listId;
+  }
+
+  /** The keys that 0.5.0 has written, each with the present key of that list. */
+  public Map<String, String> formerKeys() {
+    return Maps.toMap(keys(key -> key.indexOf('/', key.lastIndexOf(' ')) < 0), key -> key + "/");
   }
 
   private static String hostIdOf(String key) {
@@ -52,9 +60,13 @@ public record DirectoryRows(ReadContext context) {
 
   /** The keys of all lists that hosts with this id have reported. */
   public List<String> keysOf(String hostId) {
+    return keys(key -> hostIdOf(key).equals(hostId));
+  }
+
+  private List<String> keys(Predicate<String> wanted) {
     List<String> keys = new ArrayList<>();
     for (List<String> next = keyAfter(""); !next.isEmpty(); next = keyAfter(next.getFirst())) {
-      if (hostIdOf(next.getFirst()).equals(hostId)) {
+      if (wanted.test(next.getFirst())) {
         keys.addAll(next);
       }
     }
