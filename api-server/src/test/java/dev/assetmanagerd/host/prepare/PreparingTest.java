@@ -52,6 +52,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.attribute.UserDefinedFileAttributeView;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -189,6 +190,27 @@ class PreparingTest {
     Files.delete(target.resolve("vmlinux"));
     var _ = service.stub().prepareAssets(requestFor("", "k2").build());
     var _ = service.stub().prepareAssets(requestFor("", "k1").build());
+    assertThat(target.resolve("vmlinux")).hasBinaryContent(bytes(5000, 1));
+  }
+
+  @Test
+  void directoryOfTheLastReleaseBelongsToTheVmOfItsDisk() throws Exception {
+    service.upload(kernel("k1").setId("k1"), bytes(5000, 1));
+    service.upload(kernel("k2").setId("k2"), bytes(5000, 2));
+    service.upload(rootfs("r").setId("r"), bytes(7000, 3));
+    var _ = service.stub().prepareAssets(requestFor("vm-1", "k1").addAssetIds("r").build());
+    Files.getFileAttributeView(target, UserDefinedFileAttributeView.class)
+        .delete("assetmanagerd.vm");
+
+    var _ = service.stub().prepareAssets(requestFor("vm-2", "k1").build()); // changes nothing
+    for (var other :
+        List.of(requestFor("vm-2", "k2"), requestFor("vm-2", "r"), requestFor("", "k2"))) {
+      assertThatThrownBy(() -> service.stub().prepareAssets(other.build()))
+          .hasMessageContaining("belongs to one VM");
+    }
+
+    var _ = service.stub().prepareAssets(requestFor("vm-1", "k2").addAssetIds("r").build());
+    var _ = service.stub().prepareAssets(requestFor("vm-1", "k1").build());
     assertThat(target.resolve("vmlinux")).hasBinaryContent(bytes(5000, 1));
   }
 

@@ -6,11 +6,13 @@ import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.LongBuffer;
-import java.util.Collection;
+import java.nio.file.InvalidPathException;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,29 +44,74 @@ public record DirectoryUser(String vm, Takeover takeover) {
   private static final int MAX_HASHES = 256;
 
   /**
-   * Throws unless the request may go on. Returns what {@link #record} needs afterwards.
+   * Throws unless the request may go on. Returns what {@link #record} needs afterwards; empty if
+   * the directory stays with a VM whose name is not known.
    *
    * @param replaced the names of the existing files that the request would replace
    */
-  List<Long> check(PathHandle directory, Collection<String> replaced) throws IOException {
+  Optional<List<Long>> check(PathHandle directory, List<PlacementItem> items, List<String> replaced)
+      throws IOException {
     List<Long> recorded = read(directory);
-    if (recorded.isEmpty() || takesOver(recorded) || recorded.getFirst() == hash(vm)) {
-      return recorded;
+    if (recorded.isEmpty() && takeover != Takeover.ALWAYS && hasOnlyOtherDisks(directory, items)) {
+      if (!replaced.isEmpty()) {
+        throw refusal(
+            directory,
+            replaced.getFirst(),
+            "is beside a disk that was placed for another asset or prepared_for (--for)");
+      }
+      return Optional.empty();
     }
-    for (String name : vm.isEmpty() ? replaced : VmFiles.list(directory)) {
-      if (recorded.contains(hash(name))) {
-        throw new PlacementException(
-            Reason.IN_THE_WAY,
-            directory.name().resolve(name),
-            "was placed with another prepared_for (--for), and a directory belongs to one VM. Use a"
-                + " new directory, or empty this one"
-                + (takeover == Takeover.NEVER
-                    ? ". To discard that VM's files, set replace (--replace)"
-                    : ""),
-            null);
+    if (!recorded.isEmpty() && !takesOver(recorded) && recorded.getFirst() != hash(vm)) {
+      for (String name : vm.isEmpty() ? replaced : VmFiles.list(directory)) {
+        if (recorded.contains(hash(name))) {
+          throw refusal(directory, name, "was placed with another prepared_for (--for)");
+        }
       }
     }
-    return recorded;
+    return Optional.of(recorded);
+  }
+
+  private PlacementException refusal(PathHandle directory, String name, String why) {
+    return new PlacementException(
+        Reason.IN_THE_WAY,
+        directory.name().resolve(name),
+        why
+            + ", and a directory belongs to one VM. Use a new directory, or empty this one"
+            + (takeover == Takeover.NEVER
+                ? ". To discard that VM's files, set replace (--replace)"
+                : ""),
+        null);
+  }
+
+  /**
+   * 0.5.0 recorded a VM only on its disks, in one hash with their content. So a request shows that
+   * it is for that VM by asking for one of them again. A set has its manifest to protect it.
+   */
+  private static boolean hasOnlyOtherDisks(PathHandle directory, List<PlacementItem> items)
+      throws IOException {
+    List<String> names = VmFiles.list(directory);
+    if (names.contains(FilePlacer.MANIFEST)) {
+      return false;
+    }
+    Set<String> records =
+        names.stream()
+            .map(name -> placedFor(directory, name))
+            .filter(found -> !found.isEmpty())
+            .collect(Collectors.toSet());
+    return !records.isEmpty()
+        && items.stream().map(PlacementItem::placedFor).noneMatch(records::contains);
+  }
+
+  private static String placedFor(PathHandle directory, String name) {
+    try (PathHandle file = PathHandle.ofAny(directory.path().resolve(name), directory.name())) {
+      if (file == null || !file.inode().isRegularFile()) {
+        return "";
+      }
+      var _ = file.readable(); // or a lease on it could block this thread
+      return PlacedForAttribute.of(file.inode());
+    } catch (IOException | InvalidPathException _) {
+      return "";
+    }
   }
 
   private boolean takesOver(List<Long> recorded) {

@@ -21,6 +21,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -182,7 +183,8 @@ final class PlacementRequest {
         stager.requireReplaceable(item, real.path().resolve(name), real.name().resolve(name));
       }
     }
-    List<Long> recorded = user.check(real, present.stream().filter(made::containsKey).toList());
+    Optional<List<Long>> recorded =
+        user.check(real, items, present.stream().filter(made::containsKey).toList());
     stager.grant();
     for (var file : made.entrySet()) {
       Path target = real.path().resolve(file.getKey());
@@ -192,7 +194,7 @@ final class PlacementRequest {
         created.add(new Created(target, inode));
       }
     }
-    user.record(real, recorded, items, made.keySet());
+    recorded.ifPresent(before -> user.record(real, before, items, made.keySet()));
   }
 
   private static void requireNoSet(PathHandle real, List<PlacementItem> items, String replaced)
