@@ -174,10 +174,11 @@ final class SetRegistration implements AutoCloseable {
   void add(SpooledFile bytes, String baseChecksum) throws IOException {
     BlobContent content = node.placement().contentOf(bytes, plan.snapshot());
     if (!plan.snapshot()) { // a guest may write anything to its disks
-      Optional<String> problem = content.inspect().truncation(content.sizeBytes());
+      SetFile file = nextBlob().orElseThrow().file();
+      Optional<String> problem =
+          content.inspect().problemInSet(file.getName(), content.sizeBytes());
       if (problem.isPresent()) {
-        throw ApiErrors.failedPrecondition(
-            SetMembers.field(nextBlob().orElseThrow().file()) + ": " + problem.get());
+        throw ApiErrors.failedPrecondition(SetMembers.field(file) + ": " + problem.get());
       }
     }
     add(content, baseChecksum);

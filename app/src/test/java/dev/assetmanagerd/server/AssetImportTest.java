@@ -130,6 +130,18 @@ class AssetImportTest extends ImportFixture {
   }
 
   @Test
+  void setRefusesAWebPageUnlessItsNameSaysSo() throws Exception {
+    shell("mkdir pages && echo '<html><body>Not Found' >pages/vmlinux");
+    String upload = "set upload " + directory.resolve("pages");
+    for (String option : List.of("", " --packed")) {
+      assertThat(rejected(5, upload + option)).contains("vmlinux", "an HTML page");
+    }
+
+    shell("mv pages/vmlinux pages/README.html");
+    run(0, upload);
+  }
+
+  @Test
   void squashfsIsAcceptedOnlyWithItsPadding() throws Exception {
     // The magic number, and a size of 5000 bytes.
     shell(

@@ -187,7 +187,7 @@ final class SetUploadCommand extends NewSetCommand {
           file.getSizeBytes() <= Packs.MAX_FILE_BYTES, "--packed: %s is larger than 1 TiB", source);
       if (!snapshot) { // a node checks only files that are not packed
         ImageContent.of(ImageContent.head(source))
-            .truncation(file.getSizeBytes())
+            .problemInSet(file.getName(), file.getSizeBytes())
             .ifPresent(problem -> {
               throw new CallFailedException(
                   Status.Code.FAILED_PRECONDITION, source + ": " + problem);

@@ -261,6 +261,13 @@ public record ImageContent(Format format, String architecture, long claimedBytes
     return truncation(sizeBytes).or(() -> mismatch(type));
   }
 
+  /** Like {@link #problem}, for a file of a set, which has a name but no type. */
+  public Optional<String> problemInSet(String name, long sizeBytes) {
+    return format == Format.HTML && !name.matches("(?i).*\\.html?")
+        ? Optional.of("the file is %s; %s".formatted(description(), remedy()))
+        : truncation(sizeBytes);
+  }
+
   /** Says why a VM cannot read all of the image, whatever its type. */
   public Optional<String> truncation(long sizeBytes) {
     if (claimedBytes > sizeBytes) {
