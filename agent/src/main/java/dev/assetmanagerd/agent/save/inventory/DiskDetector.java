@@ -18,14 +18,16 @@ final class DiskDetector {
   /**
    * Only its name tells memory from a disk, so a name that merely has such a word is not enough.
    */
-  private static final Pattern MEMORY_OR_KERNEL =
+  private static final Pattern MEMORY =
       Pattern.compile(
-          "(.+\\.)?(mem|memory|memfile|ram|vmem)([._-](new|file|ranges|[0-9]+))?|kernel|(vmlinu[xz]|bzimage|initrd|initramfs)([.-].*)?",
+          "(.+\\.)?(mem|memory|memfile|ram|vmem)([._-](new|file|ranges|[0-9]+))?",
           Pattern.CASE_INSENSITIVE);
 
-  /** Unlike memory, a VMM's state has no round size, so this name excuses no such file. */
-  private static final Pattern STATE =
-      Pattern.compile("(vm)?state(\\.new)?", Pattern.CASE_INSENSITIVE);
+  /** Unlike memory, these files have no round size, so their names excuse no such file. */
+  private static final Pattern STATE_OR_KERNEL =
+      Pattern.compile(
+          "(vm)?state(\\.new)?|kernel|(vmlinu[xz]|bzimage|initrd|initramfs)([.-].*)?",
+          Pattern.CASE_INSENSITIVE);
 
   private static final int SECTOR_BYTES = 512;
 
@@ -60,7 +62,7 @@ final class DiskDetector {
     if (file.is(Trait.DISK_IMAGE) || file.is(Trait.ISO_OR_FAT)) {
       return true;
     }
-    if (bytes == 0 || MEMORY_OR_KERNEL.matcher(name).matches()) {
+    if (bytes == 0 || MEMORY.matcher(name).matches()) {
       return false;
     }
     if (bytes % (1 << 20) == 0 || bytes % 1_000_000 == 0) {
@@ -85,8 +87,8 @@ final class DiskDetector {
   static boolean mayBeDisk(String name) {
     return !isAuxiliary(name)
         && !ROTATED_LOG.matcher(name).find()
-        && !MEMORY_OR_KERNEL.matcher(name).matches()
-        && !STATE.matcher(name).matches();
+        && !MEMORY.matcher(name).matches()
+        && !STATE_OR_KERNEL.matcher(name).matches();
   }
 
   /** swtpm keeps the keys of a guest in a small file, such as "tpm2-00.permall". */
