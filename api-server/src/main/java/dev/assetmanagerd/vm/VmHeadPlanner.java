@@ -91,8 +91,14 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
     }
     options.mergeFrom(given);
     FieldChecks.labels("labels", options.getLabelsMap());
+    CreateSetRequest.Builder set = set(request.getName(), options, source);
+    // Saves record the architecture of their host, so the first host must already be the right one.
+    String arch = given.getRequiresOrDefault(HostProperties.ARCH, "");
+    set.getManifestBuilder().getVariantsBuilderList().stream()
+        .filter(variant -> !arch.isEmpty() && !variant.containsRequires(HostProperties.ARCH))
+        .forEach(variant -> variant.putRequires(HostProperties.ARCH, arch));
     return new Plan(
-        set(request.getName(), options, source).addAncestors(source.id()).build(),
+        set.addAncestors(source.id()).build(),
         NewHead.newBuilder()
             .setCreate(options)
             .setOriginChannel(originChannel(request))

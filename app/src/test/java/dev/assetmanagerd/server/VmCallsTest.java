@@ -201,6 +201,8 @@ class VmCallsTest extends VmFixture {
     assertThat(reason(prepareVm(agent, "rack", "one", ", 'bootIfUnfit': true")))
         .isEqualTo("HOST_UNFIT");
     soon(() -> assertThat(get(agent, "rack").has("owner")).isFalse());
+    ok(atNode("Create", "rack3", ", 'from': 'vm:rack', 'requires': {'arch': 's390x'}"));
+    assertThat(get(agent, "rack3").get("head").toString()).contains("s390x");
     node.run("vm", "update", "rack", "--require=label.zone=rack");
     begin(agent, "rack", "one");
     assertThat(reason(atNode("Update", "rack", ", 'requires': {'label.zone': ''}")))

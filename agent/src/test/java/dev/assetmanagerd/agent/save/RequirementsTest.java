@@ -31,6 +31,16 @@ class RequirementsTest extends SaveFixture {
   }
 
   @Test
+  void optionsOfTheVmCannotClaimAnotherMachine() throws IOException {
+    prepare(FIRECRACKER, Map.of());
+    VmOptions.Builder options = VmOptions.newBuilder();
+    HostProperties.machine().keySet().forEach(key -> options.putRequires(key, "other"));
+    pauseFull();
+    assertThat(requires(save(paused(), options.build())))
+        .containsAllEntriesOf(HostProperties.machine());
+  }
+
+  @Test
   void optionsOfTheVmReplaceOrRemoveARequiredLabel() throws IOException {
     prepare(FIRECRACKER, Map.of("label.gpu", "a100", "label.zone", "a"));
     VmOptions options =

@@ -30,7 +30,7 @@ public record HostProperties(Map<String, String> values) {
   /** The requirements that come with memory. */
   public static final Set<String> OF_MEMORY = Set.of("cpu_vendor", "cpu_model", MONITOR);
 
-  private static final String ARCH = "arch";
+  public static final String ARCH = "arch";
   public static final String LABEL = "label.";
   private static final Pattern KEY =
       Pattern.compile("arch|cpu_vendor|cpu_model|monitor|label\\..+");

@@ -172,7 +172,11 @@ final class SaveVmAdapter {
     Map<String, String> ofParent = record.getLast().getVariant().getRequiresMap();
     Map<String, String> requires =
         new HashMap<>(Maps.filterKeys(ofParent, key -> key.startsWith(HostProperties.LABEL)));
-    requires.putAll(options.getRequiresMap());
+    // An option can remove what this host has observed, but cannot claim another machine.
+    Map<String, String> wanted = new HashMap<>(options.getRequiresMap());
+    HostProperties.machine()
+        .forEach((key, own) -> wanted.computeIfPresent(key, (_, was) -> was.isEmpty() ? "" : own));
+    requires.putAll(wanted);
     for (String key : HostProperties.OF_MEMORY) {
       String ofImage = imageRequires().contains(key) ? ofParent.getOrDefault(key, "") : "";
       if (!hasMemory) {
