@@ -14,6 +14,8 @@ import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.model.AccessScope;
@@ -22,6 +24,7 @@ import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.settings.BuildSettings;
 import io.grpc.Deadline;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;
@@ -143,7 +146,9 @@ public final class BuilderdUploads {
                     .thenAcceptAsync(
                         job -> {
                           if (job.getState() == BuildState.BUILD_STATE_COMPLETED) {
-                            registry.readLocal(due).ifPresent(still -> end(still, why));
+                            registry
+                                .readLocal(due)
+                                .ifPresent(still -> end(still, why, isRefusal(why)));
                           }
                         },
                         io));
@@ -183,8 +188,7 @@ public final class BuilderdUploads {
   }
 
   /** If this cannot be recorded, the leader notices that the upload makes no progress. */
-  private void end(Build build, Status why) {
-    boolean refused = isRefusal(why);
+  private void end(Build build, Status why, boolean refused) {
     String error =
         BuilderdErrors.clean(
             "builderd's upload %s: %s: %s"
@@ -287,9 +291,14 @@ public final class BuilderdUploads {
       running.remove(this);
     }
 
-    public void failed(Status why) {
+    public void failed(StatusRuntimeException error) {
+      Status why = error.getStatus();
+      boolean overloaded =
+          CallFailure.of(error).isOverload() || ErrorReason.of(error) == ErrorReason.OVERLOADED;
       if (running.remove(this)) {
-        registry.readLocal(view -> awaiting(view, result)).ifPresent(build -> end(build, why));
+        registry
+            .readLocal(view -> awaiting(view, result))
+            .ifPresent(build -> end(build, why, isRefusal(why) && !overloaded));
       }
     }
   }

@@ -20,7 +20,6 @@ import dev.assetmanagerd.storage.blob.BlobTooLargeException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.blob.UploadSpool;
-import io.grpc.Status;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -163,7 +162,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
 
   @Override
   public void failed(Exception failure) {
-    result.ifPresent(upload -> upload.failed(ApiErrors.of(told(failure)).getStatus()));
+    result.ifPresent(upload -> upload.failed(ApiErrors.of(told(failure))));
   }
 
   private static void requireSame(String field, String expected, String found) {
@@ -193,8 +192,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
       }
     } finally {
       quotaReservation.close();
-      result.ifPresent(
-          upload -> upload.failed(Status.CANCELLED.withDescription("its connection was closed")));
+      result.ifPresent(upload -> upload.failed(ApiErrors.cancelled("its connection was closed")));
     }
   }
 }

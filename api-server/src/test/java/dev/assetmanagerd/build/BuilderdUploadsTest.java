@@ -25,6 +25,8 @@ import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.Build.State;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
@@ -266,6 +268,18 @@ class BuilderdUploadsTest {
   }
 
   @Test
+  void forcedQueryDoesNotReplaceABuiltImageThatAnOperatorHasReleased() {
+    Asset chosen = service.upload(result("b-1"), BYTES);
+    var _ = service.upload(result("b-2").setId("later"), new byte[6000]);
+    Command.Builder release = Command.newBuilder();
+    release.getReleaseImageBuilder().setName(IMAGE).setAssetId(chosen.getId());
+    service.registry.propose(release.build(), Deadline.after(5, TimeUnit.SECONDS)).join();
+
+    assertThat(force().getAssets(0).getId()).isEqualTo(chosen.getId());
+    assertThat(unfinished()).isEmpty();
+  }
+
+  @Test
   void failedRebuildLeavesTheFormerImageAndCanBeForcedAgainAtOnce() {
     Asset former = service.upload(result("b-1"), BYTES);
     force();
@@ -313,6 +327,23 @@ class BuilderdUploadsTest {
 
     await().until(() -> build().getState() == State.STATE_WANTED);
     assertThat(build().getError()).contains("upload broke off");
+  }
+
+  @Test
+  void uploadWhoseCommitMeetsAnOverloadPutsItsBuildBack() {
+    building();
+    var held = service.registry.hold(Command::hasRegisterAsset);
+    var upload = beginUpload();
+    upload.onNext(UploadAssetRequest.newBuilder().setChunk(ByteString.copyFrom(BYTES)).build());
+    upload.onCompleted();
+    await().until(() -> !held.isEmpty());
+
+    var overload = new ClusterUnavailableException(Reason.OVERLOADED, false, "the log stalls");
+    held.getFirst().answer().completeExceptionally(overload);
+
+    await().until(() -> build().getState() != State.STATE_BUILDING);
+    assertThat(build().getState()).isEqualTo(State.STATE_WANTED);
+    assertThat(build().getError()).contains("the log stalls");
   }
 
   @Test

@@ -95,7 +95,7 @@ final class ModelBuilds {
     if (found != null
         && !c.getByOperator()
         && (!c.getRebuild()
-            || model.names.isRestored(found)
+            || model.names.isChosen(found)
             || !(found.containsLabels("build_id") || found.getCreatedBy().equals("builderd")))) {
       return "asset " + found.getId();
     }

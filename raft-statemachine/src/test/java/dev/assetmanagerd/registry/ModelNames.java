@@ -38,6 +38,7 @@ final class ModelNames {
 
   private static final class Name {
     String recorded = "";
+    boolean released;
     @Nullable AssetCursor floor;
     String next = "";
     long deadline;
@@ -103,9 +104,10 @@ final class ModelNames {
     requests.put(name, assetId, new Request(key, top(name)));
   }
 
-  boolean isRestored(Asset.Builder asset) {
-    return place(asset).restored()
-        && names.getOrDefault(nameOf(asset), new Name()).recorded.equals(asset.getId());
+  /** Whether a rollback or a release has made it the current one. */
+  boolean isChosen(Asset.Builder asset) {
+    Name name = names.getOrDefault(nameOf(asset), new Name());
+    return (place(asset).restored() || name.released) && name.recorded.equals(asset.getId());
   }
 
   /** Returns whether an asset that existed has changed its name. */
@@ -199,6 +201,13 @@ final class ModelNames {
     record(nameOf(asset));
   }
 
+  private void choose(Asset.Builder asset) {
+    Name name = names.computeIfAbsent(nameOf(asset), _ -> new Name());
+    boolean moves = !name.recorded.equals(asset.getId());
+    makeCurrent(asset);
+    name.released |= moves;
+  }
+
   private static void stopWaiting(Name name) {
     name.next = "";
     name.givenUp = false;
@@ -215,6 +224,7 @@ final class ModelNames {
             .map(Asset.Builder::getId)
             .findFirst()
             .orElse("");
+    name.released &= name.recorded.equals(current);
     name.recorded = current;
     name.floor = assetsOf(key).isEmpty() ? null : name.floor;
   }
@@ -243,7 +253,7 @@ final class ModelNames {
       hold(asset);
     }
     if (c.getWarmMove().getWarmMillis() == 0) {
-      makeCurrent(asset);
+      choose(asset);
     } else {
       Name name = names.computeIfAbsent(c.getName(), _ -> new Name());
       name.next = asset.getId();
@@ -288,7 +298,7 @@ final class ModelNames {
     }
     Asset.Builder asset = model.assets.existing(name.next);
     if (c.getError().isEmpty() && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
-      makeCurrent(asset);
+      choose(asset);
     } else {
       name.givenUp = true;
     }

@@ -141,9 +141,17 @@ public record ImageNameRows(ReadContext context) {
 
   /** Says why only an operator may have an image replaced by a build; empty if any query may. */
   public Optional<String> whyProtected(AssetOrBuilder asset) {
-    return wasRolledBackTo(asset)
-        ? Optional.of("the image was rolled back")
-        : Optional.of("the image was uploaded, not built").filter(_ -> !Standings.isBuilt(asset));
+    if (wasRolledBackTo(asset)) {
+      return Optional.of("the image was rolled back");
+    }
+    if (!Standings.isBuilt(asset)) {
+      return Optional.of("the image was uploaded, not built");
+    }
+    return find(Standings.imageName(asset))
+        .map(ImageName::getLastMove)
+        .filter(move -> move.getAssetId().equals(asset.getId()))
+        .filter(move -> move.getCause() == ImageMove.Cause.CAUSE_RELEASE)
+        .map(_ -> "the image was chosen with \"image release\"");
   }
 
   /**
