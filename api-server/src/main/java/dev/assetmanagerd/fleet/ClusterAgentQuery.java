@@ -97,7 +97,7 @@ record ClusterAgentQuery(String nodeId, ReportingAgents own, NodeConnections lin
       take.accept(own.list(request));
       var _ = Await.failure(answer, QUESTIONS.pause(round));
     }
-    return answer.isDone() ? Optional.of(answer.join()) : Optional.empty();
+    return answer.isDone() ? Optional.of(answer.resultNow()) : Optional.empty();
   }
 
   private List<Entry> withUnreported(List<Entry> reported, HostSelector selector) {
@@ -140,7 +140,7 @@ record ClusterAgentQuery(String nodeId, ReportingAgents own, NodeConnections lin
       if (call.isCompletedExceptionally()) {
         unreachable.add(id);
       } else {
-        call.join()
+        call.resultNow()
             .getEntriesList()
             .forEach(entry -> {
               own.sightings.add(entry.getAgent());

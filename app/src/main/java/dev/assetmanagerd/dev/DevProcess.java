@@ -3,6 +3,7 @@ package dev.assetmanagerd.dev;
 import com.google.common.base.Splitter;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.config.ProcessEnvironment;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -19,6 +20,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /** A node or an agent of a development cluster as a process. */
 final class DevProcess {
@@ -106,9 +110,15 @@ final class DevProcess {
 
   private HttpResponse<String> get(HttpClient http, String path)
       throws IOException, InterruptedException {
-    return http.send(
-        HttpRequest.newBuilder(URI.create(server.apiUrl() + path)).timeout(REQUEST_TIMEOUT).build(),
-        BodyHandlers.ofString());
+    var request = HttpRequest.newBuilder(URI.create(server.apiUrl() + path)).build();
+    var answer = http.sendAsync(request, BodyHandlers.ofString());
+    try {
+      return answer.get(REQUEST_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (ExecutionException | TimeoutException e) {
+      throw Await.asIo(Await.cause(e));
+    } finally {
+      answer.cancel(true);
+    }
   }
 
   /** The last lines of its log. */

@@ -71,7 +71,7 @@ public final class NodeTrainingRun {
     }
     for (Future<NodeServer> node :
         Executors.newCachedThreadPool().invokeAll(starts, TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-      node.get().firstReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+      node.get(0, TimeUnit.SECONDS).firstReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
     var unusedAgent =
         AgentServer.start(

@@ -62,7 +62,8 @@ class BoundariesTest {
           + "[.](get|join|await.*|sync.*|take|waitFor)[(][)]"
           + "|.*[.]Uninterruptibles[.](get|await|take)Uninterruptibly[(][^,]*[)]"
           + "|.*[.]Futures[.]getUnchecked[(].*|java[.]net[.]Socket[.]connect[(][^,]*[)]"
-          + "|.*[.]Await[.]FOREVER";
+          + "|.*[.]Await[.]FOREVER"
+          + "|java[.]net[.]http[.]HttpClient[.]send[(].*"; // its timeout ends with the headers
 
   /** Reading libraries and generated code is slow, so the rules know those classes only by name. */
   private static JavaClasses importProgram(ArchConfiguration configuration) {
@@ -355,23 +356,19 @@ class BoundariesTest {
     Predicate<String> untimed = Pattern.compile(UNTIMED_WAIT).asMatchPredicate();
     String forCalls =
         """
-        AgentChecks AnyMemberClient AutomaticFormatUpgrade BlockRangeReader BucketUpload ClusterAgentQuery
-        ClusterBootstrap ClusterClient ClusterJoin ClusterLeave DirectUpload FleetPrefetcher
-        LineageMismatchDetector LocalBuilds MemberChanges MemberStatuses ReadAhead ReplicaCheck
-        ParallelTasks ReplicaHashCollector StoreMover StoreService SysdumpFiles
+        AgentChecks AnyMemberClient AutomaticFormatUpgrade BlockRangeReader ClusterBootstrap ClusterClient
+        ClusterJoin ClusterLeave DirectUpload FleetPrefetcher LineageMismatchDetector LocalBuilds
+        MemberChanges MemberStatuses ReadAhead ReplicaCheck ParallelTasks ReplicaHashCollector
+        StoreMover StoreService
         """;
     String forOwnThreads =
         """
-        BackgroundWriteback DaemonCommand DeletionWorker DevCommand ErasureReconciler FetchedFiles
-        HttpServers LostBlobCheck LowLatencyLogAppender NodeTrainingRun ReadyCopyJob RecoveryRecordMover
-        RegistryStateMachine ReplicaHashes ResumableUploadStreams SetBlobWriter SparseDigest
-        UploadSourceFile VmReconciler
+        BackgroundWriteback DaemonCommand DeletionWorker DevCommand ErasureReconciler HttpServers
+        LostBlobCheck LowLatencyLogAppender RecoveryRecordMover RegistryStateMachine ReplicaHashes
+        ResumableUploadStreams SparseDigest UploadSourceFile VmReconciler
         """;
     String neverBlocking =
-        """
-        Await CallScope InFlightFetch MemberCalls PeerProbes PendingCommand ProposalResults
-        RecoveryRecordWriter S3Calls TimeLimitedIoRunner WatchDispatcher
-        """;
+        "Await CallScope PendingCommand SysdumpFiles TimeLimitedIoRunner WatchDispatcher";
     assertThat(users(use -> untimed.test(use.getTarget().getFullName())))
         .map(name -> name.replaceFirst(".*[.]", ""))
         .isSubsetOf((forCalls + forOwnThreads + neverBlocking).split("\\s"));

@@ -47,7 +47,7 @@ final class PeerProbes {
   synchronized void probe(String peer) {
     Probe last = probes.get(peer);
     if (last == null || last.answered().isDone()) {
-      boolean silent = last != null && !last.answered().join();
+      boolean silent = last != null && !last.answered().resultNow();
       CompletableFuture<Boolean> answered = send.apply(peer);
       probes.put(
           peer,

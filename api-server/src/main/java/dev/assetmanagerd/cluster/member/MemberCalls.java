@@ -94,7 +94,7 @@ public final class MemberCalls {
                       .setClusterId(clusterId)
                       .setLineage(lineage)
                       .setFormatLevel(formatLevel.getAsInt())
-                      .addAllMembers(members.stream().map(CompletableFuture::join).toList())
+                      .addAllMembers(members.stream().map(CompletableFuture::resultNow).toList())
                       .setConfigurationIndex(now.index())
                       .setCommitIndex(membership.commitIndex())
                       .setChanging(!now.settled())

@@ -120,7 +120,7 @@ public final class RecoveryRecordWriter implements LeaderJob {
     }
     reconciler
         .begin(VmReconciliation.Options.ROUTINE)
-        .merge(name, Await.result(listing, Await.FOREVER, Await::asIoOrThrow))
+        .merge(name, Await.result(listing, Duration.ZERO, Await::asIoOrThrow))
         .requireReadable();
   }
 

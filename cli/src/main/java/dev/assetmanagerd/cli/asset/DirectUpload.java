@@ -138,9 +138,7 @@ final class DirectUpload {
   private String send(SignedRequest signed, HttpRequest.BodyPublisher bytes) {
     long leftMillis = Math.max(1, client.deadline().timeRemaining(TimeUnit.MILLISECONDS));
     HttpRequest.Builder request =
-        HttpRequest.newBuilder(URI.create(signed.getUrl()))
-            .method(signed.getMethod(), bytes)
-            .timeout(Duration.ofMillis(leftMillis));
+        HttpRequest.newBuilder(URI.create(signed.getUrl())).method(signed.getMethod(), bytes);
     signed
         .getHeadersMap()
         .forEach((name, value) -> {
@@ -148,14 +146,13 @@ final class DirectUpload {
             request.header(name, value);
           }
         });
+    // The timeout of a request would end with the headers of its response.
+    var answer = http.sendAsync(request.build(), HttpResponse.BodyHandlers.ofString());
     HttpResponse<String> response;
     try {
-      response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
-    } catch (IOException e) {
-      throw new CallFailedException(
-          Status.Code.UNAVAILABLE, "cannot send the bytes to the store:  " + e);
-    } catch (InterruptedException e) {
-      throw CallFailedException.interrupted(false);
+      response = Await.result(answer, Duration.ofMillis(leftMillis), DirectUpload::notSent);
+    } finally {
+      answer.cancel(true);
     }
     if (response.statusCode() >= HTTP_OK_END) {
       String body = response.body();
@@ -169,5 +166,12 @@ final class DirectUpload {
               + body.substring(0, Math.min(body.length(), MAX_SHOWN_CHARS)));
     }
     return response.headers().firstValue("ETag").orElse("");
+  }
+
+  private static CallFailedException notSent(Throwable failure) {
+    return failure instanceof InterruptedException
+        ? CallFailedException.interrupted(false)
+        : new CallFailedException(
+            Status.Code.UNAVAILABLE, "cannot send the bytes to the store: " + failure);
   }
 }

@@ -71,7 +71,7 @@ final class ProposalResults {
     if (!failed) {
       var response = ProposeResponse.newBuilder();
       for (CompletableFuture<CommittedOutcome> result : results) {
-        CommittedOutcome committed = result.join();
+        CommittedOutcome committed = result.resultNow();
         response.addOutcomes(committed.outcome());
         response.setIndex(Math.max(response.getIndex(), committed.index()));
       }

@@ -120,7 +120,7 @@ final class InFlightFetch {
   synchronized Optional<Runnable> leave() {
     if (ended) {
       if (landed.state() == Future.State.SUCCESS) {
-        contents.release(landed.join());
+        contents.release(landed.resultNow());
       }
       return Optional.empty();
     }

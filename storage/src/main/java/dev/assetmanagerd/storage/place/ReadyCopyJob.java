@@ -106,6 +106,6 @@ final class ReadyCopyJob {
             "the caller stopped waiting; copying continues, and a retry reuses the copy");
       }
     }
-    Await.result(done, Await.FOREVER, Await::asIo);
+    Await.result(done, Duration.ZERO, Await::asIo);
   }
 }

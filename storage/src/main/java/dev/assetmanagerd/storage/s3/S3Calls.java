@@ -124,7 +124,7 @@ final class S3Calls {
                       "the S3 store gave no answer in " + limit.toMillis() + " ms")));
     } catch (IOException e) {
       if (!answer.cancel(true) && !answer.isCompletedExceptionally()) {
-        discard.accept(answer.join());
+        discard.accept(answer.resultNow());
       }
       throw e;
     }

@@ -155,7 +155,7 @@ final class BucketUpload implements AutoCloseable {
           sign(renewal);
           renew = nextRenewal();
         } else {
-          var _ = Await.result(done, Await.FOREVER, Await::asIoOrThrow);
+          var _ = Await.result(done, Duration.ZERO, Await::asIoOrThrow);
           left--;
         }
       }

@@ -155,21 +155,21 @@ final class FetchedFiles implements AutoCloseable {
 
   /** Returns the file of the asset at this index. */
   Path path(int number) {
-    return files.get(number).join().path();
+    return files.get(number).resultNow().path();
   }
 
   boolean areIntact() throws IOException {
-    var held = Lists.transform(files, CompletableFuture::join);
+    var held = Lists.transform(files, CompletableFuture::resultNow);
     return BlobsInUse.areIntact(held, /* fromDrive= */ true); // reflinks use the drive
   }
 
   boolean isMovable(int number) {
-    return files.get(number).join().isMovable();
+    return files.get(number).resultNow().isMovable();
   }
 
   /** Returns the metadata of the asset at this index. */
   Optional<PlacementSource> companion(int number) {
-    return companions.get(number).join();
+    return companions.get(number).resultNow();
   }
 
   /** Releases all files. Those still being fetched are released when they arrive. */
