@@ -119,8 +119,7 @@ record DirectoryJournal(List<Entry> entries, Optional<String> listId) {
     }
     String name = fields.get(1);
     if (isNote) {
-      return Optional.ofNullable(Longs.tryParse(name))
-          .map(location -> new Located(last, location));
+      return Optional.ofNullable(Longs.tryParse(name)).map(location -> new Located(last, location));
     }
     return Optional.of(
         !first.isEmpty()
