@@ -26,7 +26,10 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import org.awaitility.Awaitility;
 
-/** Saves a {@link SelfCheckingGuest} again and again, and moves it between two agents. */
+/**
+ * Saves a {@link SelfCheckingGuest} again and again, and moves it between two agents. Halfway, the
+ * hosts upgrade from the oldest QEMU to the newest, so that one boot serves both.
+ */
 final class GuestJourney {
   private static final Duration PATIENCE = Duration.ofMinutes(3);
 
@@ -34,14 +37,12 @@ final class GuestJourney {
   record Stop(String agent, Path directory) {}
 
   private final String name;
-  private final String qemu;
   private final Path scratch;
   private final ListMultimap<String, Integer> layers = ArrayListMultimap.create();
   private List<HashCode> savedChecksums = List.of();
   private int saves;
 
-  GuestJourney(String name, QemuVersion qemu, Path scratch) {
-    this.qemu = qemu.program();
+  GuestJourney(String name, Path scratch) {
     this.name = name;
     this.scratch = scratch;
   }
@@ -65,16 +66,18 @@ final class GuestJourney {
           && run % 2 == 1) { // other arrivals find the outdated files of the last visit
         DurableFiles.deleteRecursively(stop.directory());
       }
+      QemuVersion qemu = run <= resumes / 2 ? QemuVersion.INSTALLED : QemuVersion.NEWEST;
       ManagedChannel agent = ManagedChannelBuilder.forTarget(stop.agent()).usePlaintext().build();
       try {
-        runOnce(agent, stop.directory(), /* saveTwice= */ run % 3 == 2);
+        runOnce(agent, stop.directory(), qemu, /* saveTwice= */ run % 3 == 2);
       } finally {
         agent.shutdownNow();
       }
     }
   }
 
-  private void runOnce(ManagedChannel agent, Path directory, boolean saveTwice) throws IOException {
+  private void runOnce(ManagedChannel agent, Path directory, QemuVersion qemu, boolean saveTwice)
+      throws IOException {
     boolean resume = saves > 0;
     var prepared =
         whenAvailable(() ->

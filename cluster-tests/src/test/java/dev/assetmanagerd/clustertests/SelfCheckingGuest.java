@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.testsupport.QemuVersion;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -13,6 +14,8 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import org.awaitility.core.ConditionFactory;
@@ -27,17 +30,27 @@ final class SelfCheckingGuest implements AutoCloseable {
   /** The agent's socket, in the VM's directory. */
   static final String SOCKET = "qmp.socket";
 
-  /** QEMU punches holes where the guest writes zeros. */
+  /**
+   * QEMU punches holes where the guest writes zeros. A newer QEMU loads a save only into the same
+   * version of the machine.
+   */
   private static final String QEMU =
       """
       if [ "$1" ]; then cp --no-preserve=mode memory copy && mv -f copy memory; fi
       exec "$2" -m 128 -no-reboot -nodefaults -display none -serial stdio \
         -qmp "unix:$0,server=on,wait=off" -qmp unix:test.socket,server=on,wait=off \
-        -machine pc,memory-backend=m -object "memory-backend-file,id=m,size=128M,mem-path=memory,share=on" \
+        -machine pc-i440fx-7.2,memory-backend=m -object "memory-backend-file,id=m,size=128M,mem-path=memory,share=on" \
         -kernel vmlinux -initrd initrd -append 'console=ttyS0 quiet no_timer_check panic=-1' \
         -drive file=rootfs.ext4,format=raw,if=virtio,readonly=on \
         -drive file=disk,format=raw,if=virtio,discard=unmap,detect-zeroes=unmap -drive file=data.img,format=raw,if=virtio $1
       """;
+
+  /** The newest QEMU may be unpacked in root's home directory. */
+  private static final List<String> MAY_READ_ALL =
+      List.of(
+          "--securebits=+no_setuid_fixup",
+          "--inh-caps=+dac_read_search",
+          "--ambient-caps=+dac_read_search");
 
   private final Path console;
   private final Path socket;
@@ -47,24 +60,20 @@ final class SelfCheckingGuest implements AutoCloseable {
   /**
    * Starts QEMU in a prepared directory, as its owner.
    *
-   * @param program QEMU's executable
    * @param scratch a directory for the console
    * @param incoming whether QEMU waits for {@link #loadState} instead of booting
    */
-  SelfCheckingGuest(Path directory, String program, Path scratch, boolean incoming)
+  SelfCheckingGuest(Path directory, QemuVersion version, Path scratch, boolean incoming)
       throws IOException {
     this.console = scratch.resolve("self-check.log");
     this.socket = directory.resolve("test.socket");
+    List<String> command = new ArrayList<>();
+    command.addAll(List.of("setpriv", "--reuid=" + Files.getAttribute(directory, "unix:uid")));
+    command.addAll(version == QemuVersion.NEWEST ? MAY_READ_ALL : List.of());
+    command.addAll(
+        List.of("sh", "-c", QEMU, SOCKET, incoming ? "-incoming defer" : "", version.program()));
     this.qemu =
-        new ProcessBuilder(
-                "setpriv",
-                "--reuid=" + Files.getAttribute(directory, "unix:uid"),
-                "sh",
-                "-c",
-                QEMU,
-                SOCKET,
-                incoming ? "-incoming defer" : "",
-                program)
+        new ProcessBuilder(command)
             .directory(directory.toFile())
             .redirectErrorStream(true)
             .redirectOutput(console.toFile())

@@ -8,7 +8,6 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.clustertests.client.Sha256Sum;
-import dev.assetmanagerd.testsupport.QemuVersion;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -631,9 +630,10 @@ final class VmsFromImagesTest {
   @Test
   @Order(13)
   @Timeout(900)
-  void guestThatChecksItsMemoryAndDiskSurvivesLayeredSavesAndMoves() throws Exception {
+  void guestThatChecksItsMemoryAndDiskSurvivesLayeredSavesMovesAndAnUpgradeOfQemu()
+      throws Exception {
     int resumes = Integer.getInteger("guest.resumes", 3);
-    GuestJourney journey = new GuestJourney("checked", QemuVersion.INSTALLED, work);
+    GuestJourney journey = new GuestJourney("checked", work);
     try (LoopXfs xfs = new LoopXfs(work.resolve("xfs"), 16 << 10);
         ChildProcess agent =
             start(
