@@ -521,6 +521,18 @@ class RunningVmSavesTest {
 
             assertThat(verify(save(request()).ok())).as("a diff").isFalse();
           }
+          // The prepared file is mapped, which is all that an agent sees if a fork has loaded it.
+          for (String reported : List.of("memory", "../older/memory", "")) {
+            verify(save(request().setRelease(true)).ok());
+            vmm.close();
+            start();
+            vmm.version = "1.19.0";
+            vmm.loadedMemory = reported;
+
+            assertThat(verify(save(request()).ok()))
+                .as("a diff after the load of \"%s\"", reported)
+                .isEqualTo(reported.equals("memory"));
+          }
         });
   }
 

@@ -45,8 +45,9 @@ import org.jspecify.annotations.Nullable;
  *   <li>A snapshot needs a paused guest. It writes the state first, and then the memory, whose file
  *       it truncates only if the size differs.
  *   <li>A successful snapshot of either kind clears the dirty pages, and a failed one keeps them.
- *   <li>It keeps the memory file that it has loaded mapped.
- *   <li>Pausing and resuming twice is no error, and unknown fields are.
+ *   <li>It keeps the memory file that it has loaded mapped. From 1.19 on, it reports its path.
+ *   <li>Pausing and resuming twice is no error. Unknown fields are, and so is a pause before the
+ *       guest has started.
  * </ul>
  */
 public final class FakeFirecracker implements AutoCloseable {
@@ -102,6 +103,9 @@ public final class FakeFirecracker implements AutoCloseable {
 
   public volatile String version = "1.16.2";
   public volatile boolean tracksDirtyPages = true;
+
+  /** The path by which it has loaded its memory; empty after a boot. */
+  public volatile String loadedMemory = "";
 
   public volatile List<String> readOnlyDrives = List.of("/images/shared.ext4");
 
@@ -167,6 +171,7 @@ public final class FakeFirecracker implements AutoCloseable {
     try (FileChannel file = FileChannel.open(workingDirectory.resolve("memory"))) {
       var _ = file.map(FileChannel.MapMode.READ_ONLY, 0, file.size(), mappings);
     }
+    loadedMemory = "memory";
   }
 
   /** The address of a socket has at most 108 bytes, so it is bound through a short link. */
@@ -314,6 +319,9 @@ public final class FakeFirecracker implements AutoCloseable {
   }
 
   private synchronized String execute(String route, Map<String, String> fields, boolean fails) {
+    if (!hasStarted() && Set.of("PATCH /vm", "PUT /snapshot/create").contains(route)) {
+      return refusal("The requested operation is not supported before starting the microVM.");
+    }
     if (route.equals("PUT /snapshot/create")) {
       return snapshot(fields, fails);
     }
@@ -338,8 +346,16 @@ public final class FakeFirecracker implements AutoCloseable {
     };
   }
 
+  private boolean hasStarted() {
+    return memory.length > 0 || large != null;
+  }
+
+  private boolean isAtLeast(String release) {
+    return version.compareTo(release) >= 0;
+  }
+
   private String phase() {
-    if (memory.length == 0 && large == null) {
+    if (!hasStarted()) {
       return "Not started";
     }
     return paused ? "Paused" : "Running";
@@ -348,7 +364,7 @@ public final class FakeFirecracker implements AutoCloseable {
   private String executeFurther(String request, Map<String, String> fields) {
     Route route = routes.get(request);
     if (route == null) {
-      return refusal("Invalid request method and/or path: " + request);
+      return refusal("Invalid request method and/or path: " + request.replace(" /", " ") + ".");
     }
     try {
       route.execute(fields);
@@ -364,16 +380,20 @@ public final class FakeFirecracker implements AutoCloseable {
     List<String> all = new ArrayList<>();
     readOnlyDrives.forEach(path -> all.add(drive.formatted(all.size(), true, path)));
     drives.keySet().forEach(path -> all.add(drive.formatted(all.size(), false, path)));
-    return "{\"balloon\":null,\"drives\":[%s],\"machine-config\":{\"vcpu_count\":1,\"mem_size_mib\":%d,\"smt\":false,\"track_dirty_pages\":%b,\"huge_pages\":\"None\"},\"pmem\":[],\"memory-hotplug\":null}"
-        .formatted(String.join(",", all), mebibytes, tracksDirtyPages);
+    String backend =
+        isAtLeast("1.19") && !loadedMemory.isEmpty()
+            ? ",\"mem_backend\":{\"backend_path\":\"%s\",\"backend_type\":\"File\"}"
+                .formatted(loadedMemory)
+            : "";
+    return "{\"balloon\":null,\"drives\":[%s],\"machine-config\":{\"vcpu_count\":1,\"mem_size_mib\":%d,\"smt\":false,\"track_dirty_pages\":%b,\"huge_pages\":\"None\"%s},\"pmem\":[],\"memory-hotplug\":null}"
+        .formatted(String.join(",", all), mebibytes, tracksDirtyPages, backend);
   }
 
   private String snapshot(Map<String, String> fields, boolean fails) {
     String statePath = fields.get("snapshot_path");
     String memoryPath = fields.get("mem_file_path");
     String type = fields.getOrDefault("snapshot_type", "Full");
-    boolean flush =
-        version.compareTo("1.17") < 0 || !"false".equals(fields.remove("sync_snapshot_files"));
+    boolean flush = !isAtLeast("1.17") || !"false".equals(fields.remove("sync_snapshot_files"));
     if (statePath == null
         || memoryPath == null
         || !type.matches("Full|Diff")
@@ -382,7 +402,8 @@ public final class FakeFirecracker implements AutoCloseable {
       return refusal("An error occurred when deserializing the json body of a request");
     }
     if (!paused) {
-      return refusal("Create snapshot error: Cannot save the microVM state: vcpu is running");
+      return refusal(
+          "Create snapshot error: Cannot save the microVM state: Operation not allowed: save/restore unavailable while running");
     }
     Path memoryFile = workingDirectory.resolve(memoryPath);
     Path stateFile = workingDirectory.resolve(statePath);

@@ -24,6 +24,9 @@ final class Firecracker implements Vmm {
   private static final Pattern LENGTH = Pattern.compile("(?i)content-length: *([0-9]{1,9})");
   private static final Pattern VERSION = Pattern.compile("([0-9]{1,4})\\.([0-9]{1,4})\\b.*");
 
+  /** Inside the jailer's chroot, the VM's directory is the root. */
+  private static final Set<String> PREPARED_MEMORY = Set.of("memory", "./memory", "/memory");
+
   /**
    * Offsets in memory to which Firecracker writes at every boot, but not when it loads a snapshot.
    * On x86 they have the GDT, the kernel's command line, the MP table and the ACPI root pointer,
@@ -168,9 +171,18 @@ final class Firecracker implements Vmm {
     return true;
   }
 
-  /** Firecracker maps the file that it loads, unless a handler of page faults serves the memory. */
+  /**
+   * Firecracker maps the file that it loads, unless a handler of page faults serves the memory. Its
+   * mappings may be hidden, but from version 1.19 on it also reports the file's path.
+   */
   @Override
   public boolean mayHaveLoaded(VmFile memory) {
+    if (isAtLeast(19)) {
+      Json backend = get("/vm/config").get("machine-config").get("mem_backend");
+      if (!PREPARED_MEMORY.contains(backend.text("backend_path"))) {
+        return false;
+      }
+    }
     return connection.process().mayMap(memory);
   }
 
