@@ -22,7 +22,7 @@ class ConcurrentTestsTest {
   private static final Pattern SLOW = Pattern.compile("@Tag\\(\"slow\"\\)|extends \\w+Fixture");
 
   @Test
-  void slowTestsThatChangeTheWholeProcessAreTagged() throws IOException {
+  void slowTestsThatChangeTheWholeProcessAreIsolated() throws IOException {
     Map<String, String> helpers =
         sources("test", "app", "lib/client", "lib/daemon", "lib/host", "api-server");
     helpers.keySet().removeIf(name -> name.endsWith("Test"));
@@ -34,8 +34,8 @@ class ConcurrentTestsTest {
     tests.values().removeIf(source -> !changes.matcher(source).find());
     assertThat(tests).containsKey("AccessTest");
 
-    tests.values().removeIf(source -> source.contains("@Tag(\"process-state\")"));
-    assertThat(tests.keySet()).as("the tests that need the tag process-state").isEmpty();
+    tests.values().removeIf(source -> source.contains("\n@Isolated\n"));
+    assertThat(tests.keySet()).as("the tests that need @Isolated").isEmpty();
   }
 
   @Test

@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * once found something, then with new ones.
  */
 @Tag("slow")
+@Isolated
 @Tag("operations")
 class FuzzingTest {
   private static final Path WORK = Path.of("target", "fuzz").toAbsolutePath();
