@@ -13,6 +13,10 @@
   <name>assetmanagerd :: api-server</name>
   <description>A member of the cluster, with all its features</description>
 
+  <properties>
+    <test.forks>3</test.forks> <!-- these tests wait for a third of their time, and no other module is ready to run -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>
