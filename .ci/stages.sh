@@ -153,7 +153,6 @@ check_that_no_test_is_left_out() {
 
 stage_package() {
   build
-  use_only_idle_cores
   deploy/package/check
 }
 
